@@ -32,7 +32,7 @@ def scheduler(tmp_path):
 
 def reporting(case):
     """A script that writes a JUnit file with this content of a test case."""
-    return f"folder=${{GTEST_OUTPUT#xml:}}; mkdir -p $folder; echo '<testcase>{case}</testcase>' >$folder/one.xml"
+    return f"folder=${{GTEST_OUTPUT#xml:}}; mkdir -p $folder; echo '<testcase name=\"one\">{case}</testcase>' >$folder/one.xml"
 
 
 def verdicts(outcomes):
@@ -69,6 +69,11 @@ def test_a_missing_program_skips_what_needs_it_except_in_ci(scheduler, monkeypat
 def test_a_skipped_test_fails_its_job_in_ci_with_all_privileges(scheduler, monkeypatch, case, ci, lacking, expected):
     monkeypatch.setenv("CI", ci)
     assert verdicts(scheduler(lacking).run([job("tests", reporting(case))])) == {"tests": expected}
+
+
+def test_the_summary_names_the_failed_tests(scheduler):
+    outcomes = scheduler().run([job("tests", reporting('<error message="no&#10;database"/>') + "; false")])
+    assert "FAILED: lane: tests\n  one: no database\n" in report.summary(outcomes)
 
 
 def test_a_lacking_privilege_skips_what_needs_it_and_is_named(scheduler):

@@ -58,6 +58,7 @@ class Outcome:
     output: str = ""
     tests: Mapping[str, int] = dataclasses.field(default_factory=dict)  # how many have passed, failed and been skipped
     remark: str = ""
+    failures: Sequence[str] = ()  # the name and the message of each failed test
 
 
 def with_all_they_need(jobs: Iterable[Job]) -> list[Job]:

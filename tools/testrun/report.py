@@ -63,5 +63,7 @@ def summary(outcomes: Sequence[Outcome]) -> str:
         verdict = max((outcome.verdict for outcome in own), key=list(Verdict).index)
         lines.append(f"{lane:<10}{verdict.value:<9}{_times(own)}   {_tests(counts) if counts else ''}".rstrip())
     lines.append(f"{'all':<19}{_times(outcomes)}")
-    lines += [f"FAILED: {outcome.job.title}  {outcome.remark}".rstrip() for outcome in outcomes if outcome.verdict is Verdict.FAILED]
+    for outcome in outcomes:  # A CI system may show only the end of the output.
+        if outcome.verdict is Verdict.FAILED:
+            lines += [f"FAILED: {outcome.job.title}  {outcome.remark}".rstrip(), *(f"  {failure}" for failure in outcome.failures[:3])]
     return "\n".join([*lines, _tests(total)] if total else lines)

@@ -20,15 +20,18 @@ TIMEOUT_CODE = 124
 SUPERVISED = ("setpriv", "--pdeathsig=INT", "timeout", "--signal=INT", "--kill-after=1m")
 
 
-def count_tests(folder: pathlib.Path) -> collections.Counter[str]:
-    """Of the JUnit files that pytest and GoogleTest have written there. One that was killed may have left half a file."""
+def read_results(folder: pathlib.Path) -> tuple[collections.Counter[str], list[str]]:
+    """The numbers of tests and a line for each failure, from the JUnit files of pytest and GoogleTest, which may be cut short."""
     counts: collections.Counter[str] = collections.Counter()
+    failures = []
     for path in folder.rglob("*.xml"):
         with contextlib.suppress(ElementTree.ParseError):
             for case in ElementTree.parse(path).iter("testcase"):
                 tags = {child.tag for child in case if child.get("type") != "pytest.xfail"}
                 counts["failed" if tags & {"failure", "error"} else "skipped" if "skipped" in tags else "passed"] += 1
-    return counts
+                failures += [f"{case.get('name')}: {' '.join(child.get('message', '').split()):.300}"
+                             for child in case if child.tag in ("failure", "error")]
+    return counts, failures
 
 
 def _enter_background() -> None:
@@ -128,7 +131,7 @@ class Scheduler:
             return
         job, began, process = self._running.pop(pid)
         process.returncode = os.waitstatus_to_exitcode(status)
-        ended, tests = time.monotonic(), count_tests(self._results(job))
+        ended, (tests, failures) = time.monotonic(), read_results(self._results(job))
         if self.interrupted and not tests["failed"]:
             return
         remark = f"interrupted after {job.limit}" if process.returncode == TIMEOUT_CODE else ""
@@ -136,7 +139,7 @@ class Scheduler:
         if (verdict is Verdict.SKIPPED or tests["skipped"]) and os.environ.get("CI") == "true" and not self._lacking:
             verdict, remark = Verdict.FAILED, "with CI=true and all privileges, nothing may be skipped"
         self._end(Outcome(job, verdict, ended - began, usage.ru_utime + usage.ru_stime, ended, self._log(job).read_text(errors="replace"),
-                          tests, remark))
+                          tests, remark, failures))
 
     def _log(self, job: Job) -> pathlib.Path:
         return self._logs / f"{job.file_name}.log"
