@@ -378,8 +378,15 @@ def test_a_copy_is_kept_if_the_source_has_lost_one_of_its_databases(both_sides):
                "select pg_terminate_backend(pid, 5000) from pg_stat_activity where datname = 'blog'", "drop database blog with (force)")
     assert "the copy is not deleted" in herd.ctl("cancel")
     herd.wait_report("import", "no longer has these databases: blog")
-    assert len(staging(herd).split()) == 2
-    herd.ctl("import", "--forget", "--force")
+    copies = staging(herd).split()
+    assert len(copies) == 2
+    with Connection(herd.dsn()) as blocker:
+        blocker.command(f"begin; comment on database {copies[0]} is 'locked'")
+        client = herd.begin_ctl("import", "--forget", "--force")
+        wait_for("the deletion to wait", lambda: herd.sql("select 1 from pg_locks where waitstart < now() - interval '1s'"))
+        assert client.poll() is None, "it has returned before the copy was deleted"
+    client.communicate()
+    assert (client.returncode, staging(herd)) == (0, "")
 
 
 def test_differences_are_remembered_while_a_table_cannot_be_copied(both_sides):

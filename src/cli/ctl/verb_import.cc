@@ -160,10 +160,7 @@ Status forget_source(Context& context, bool force) {
                                 "retain WAL until you drop them.",
                                 has_copy ? "Delete the copy, and end" : "End", current.status.source),
                     "change"));
-    api::Order order = api::Order::of(api::OperationKind::import, current.status.id).cancellation();
-    order.forget = true;
-    const auto ended = api::run_order(leader, kTheLeader, order);
-    if (!ended && ended.error().code != ErrorCode::failed) return std::unexpected(ended.error());
+    PGHERD_CHECK(api::forget_import(leader, kTheLeader, current.status.id));
     context.say("pgherd no longer connects to {}", current.status.source);
     return {};
 }

@@ -39,6 +39,7 @@ void fields(Codec& codec, ImportStatus& status) {
     codec.field("held_wal", status.held_wal);
     codec.field("max_wal", status.max_wal);
     codec.field("has_copy", status.has_copy);
+    codec.field("active", status.active);
 }
 
 }  // namespace pgherd::api

@@ -56,6 +56,7 @@ struct ImportStatus {
     std::optional<std::int64_t> held_wal = {};  // bytes that the source retains
     std::int64_t max_wal = 0;
     bool has_copy = false;  // that has been neither opened nor deleted
+    bool active = false;    // it still has work to do, even if its operation has ended
 };
 
 void fields(Codec& codec, ImportOptions& options);

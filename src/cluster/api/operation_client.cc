@@ -165,6 +165,20 @@ Result<Operation> follow_until_ready(Caller& caller, const Operation& import) {
         .run(OperationState::done, false);
 }
 
+// The operation may have ended long before, so its state does not show that this order has been carried out.
+Status forget_import(Caller& caller, const std::string& member, const std::string& id) {
+    Order order = Order::of(OperationKind::import, id).cancellation();
+    order.forget = true;
+    for (Duration waited{};; waited += kBetweenLooks) {
+        const auto ended = run_order(caller, member, order);
+        if (!ended && ended.error().code != ErrorCode::failed) return std::unexpected(ended.error());
+        PGHERD_TRY(const DutyReport duty, ask_import_duty(caller, member));
+        if (duty.import->id != id || !duty.import->active) return {};
+        if (duty.fails() && waited >= kStewardPatience)
+            return fail(ErrorCode::timeout, "the import has not finished cleaning up: " + duty.text);
+    }
+}
+
 Result<Operation> follow_upgrade(Caller& caller, const std::function<std::optional<Operation>()>& look,
                                  const std::function<Status()>& cancel) {
     const auto see = [&]() -> Result<Operation> {

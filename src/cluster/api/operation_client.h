@@ -45,6 +45,8 @@ Result<Operation> run_order(Caller& caller, const std::string& member, const Ord
 Result<Operation> follow_order(Caller& caller, const Operation& operation);
 // The same for an import, but only until it is ready for its cut-over.
 Result<Operation> follow_until_ready(Caller& caller, const Operation& import);
+// Ends an import without its source, and waits until its copy has been deleted.
+Status forget_import(Caller& caller, const std::string& member, const std::string& id);
 
 // `look` returns nothing while it does not see the attempt. `cancel` asks the agents to give it up,
 // and is called only after an interrupt.

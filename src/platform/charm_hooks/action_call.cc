@@ -39,6 +39,13 @@ Result<api::Operation> order_at_primary(Call& call, const api::Order& order, api
     return api::run_order(caller, primary.name, order, until);
 }
 
+Status forget_import(Call& call, const std::string& id) {
+    PGHERD_TRY(const auto primary, primary_of(call));
+    PGHERD_TRY(std::string password, agents_password(call));
+    ActionCaller caller(call, agent_of(call, primary), std::move(password));
+    return api::forget_import(caller, primary.name, id);
+}
+
 Result<api::DutyReport> primary_duty(Call& call, std::string_view name) {
     PGHERD_TRY(const auto primary, primary_of(call));
     ActionCaller caller(call, agent_of(call, primary));

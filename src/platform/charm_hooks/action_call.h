@@ -50,6 +50,7 @@ Result<std::string> agents_password(Call& call);
 
 api::Order new_order(api::OperationKind kind);
 Result<api::Operation> order_at_primary(Call& call, const api::Order& order, api::OperationState until);
+Status forget_import(Call& call, const std::string& id);
 // What the steward beside the primary says of one duty.
 Result<api::DutyReport> primary_duty(Call& call, std::string_view name);
 

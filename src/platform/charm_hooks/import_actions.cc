@@ -94,12 +94,16 @@ Result<Results> cut_over(Call& call) {
 
 Result<Results> cancel_import(Call& call) {
     PGHERD_TRY(const CurrentImport current, current_import(call));
-    api::Order order = api::Order::of(api::OperationKind::import, current.status.id).cancellation();
-    order.forget = flag_in(call.parameters, "forget");
+    if (flag_in(call.parameters, "forget")) {
+        PGHERD_CHECK(forget_import(call, current.status.id));
+        PGHERD_TRY(const CurrentImport forgotten, current_import(call));
+        return Results{{"result", forgotten.operation.text}};
+    }
+    const api::Order order = api::Order::of(api::OperationKind::import, current.status.id).cancellation();
     const auto ended = order_at_primary(call, order, api::OperationState::done);
-    if (ended && !order.forget) return fail("It is too late to cancel: " + ended->text);
-    if (!ended && ended.error().code != ErrorCode::failed) return std::unexpected(ended.error());
-    return Results{{"result", ended ? ended->text : ended.error().message}};
+    if (ended) return fail("It is too late to cancel: " + ended->text);
+    if (ended.error().code != ErrorCode::failed) return std::unexpected(ended.error());
+    return Results{{"result", ended.error().message}};
 }
 
 }  // namespace pgherd::juju

@@ -77,7 +77,8 @@ class ImportDuty final : public steward::Duty {
                         .databases = record().source_names(),
                         .reopen = record().offline ? "" : record().allow_connections(true),
                         .max_wal = record().limits.max_wal,
-                        .has_copy = record().has_copy()};
+                        .has_copy = record().has_copy(),
+                        .active = record().phase != Phase::ended};
         if (!record().cutover.id.empty()) shown.orders[record().cutover.id] = record().cutover;
         if (!run_) return;
         const Import& state = run_->state();
