@@ -96,7 +96,7 @@ pgherd_module(NAME gateway/policy PURE HOT DEPS cluster/patroni cluster/spec clu
 pgherd_module(NAME gateway/auth PURE HOT DEPS postgres/scram gateway/protocol THIRD_PARTY openssl)
 pgherd_module(NAME gateway/session HOT DEPS lib/json lib/eventloop lib/http cluster/spec cluster/api postgres/sql gateway/protocol gateway/policy
   gateway/auth THIRD_PARTY openssl)
-pgherd_module(NAME gateway/main HOT DEPS lib/command_line lib/eventloop lib/http cluster/spec cluster/api cluster/client postgres/host
+pgherd_module(NAME gateway/main HOT DEPS lib/command_line lib/eventloop lib/http cluster/patroni cluster/spec cluster/api cluster/client postgres/host
   gateway/policy gateway/session)
 
 pgherd_wing(platform USES lib cluster postgres supervisor agent steward)

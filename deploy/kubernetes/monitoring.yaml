@@ -313,6 +313,12 @@ spec:
         severity: warning
       annotations:
         summary: '{{ $value }} clients of gateway {{ $labels.gateway }} are waiting for a server.'
+    - alert: PgherdGatewayRefusesLogins
+      expr: sum by (namespace, scope) (increase(pgherd_gateway_refused_logins_total[5m])) > 20
+      labels:
+        severity: warning
+      annotations:
+        summary: The gateways of {{ $labels.scope }} have refused more than 20 logins within five minutes.
     - alert: PgherdPoolerClientsWait
       expr: max by (namespace, scope, instance, database) (pgbouncer_pools_client_maxwait_seconds) > 5
       for: 1m
@@ -449,7 +455,7 @@ data:
         labels: {severity: critical}
         annotations: {summary: "PostgreSQL on {{ $labels.pebble_service }} is out of memory, or the kernel has killed a session.", do: "Lower work_mem or the number of clients, or give the machine more memory."}
       - alert: PgherdLogFailedLogins
-        expr: 'sum by (namespace, scope) (count_over_time({scope=~".+"} |~ "(FATAL:  |postgres: |text\\W+)(password authentication failed|no pg_hba.conf entry)" [5m])) > 20'
+        expr: 'sum by (namespace, scope) (count_over_time({scope=~".+"} |~ "(FATAL:  |postgres: |text\\W+|refused a login from \\S+ )(password authentication failed|no pg_hba.conf entry)" [5m])) > 20'
         labels: {severity: warning}
         annotations: {summary: "{{ $value }} logins to {{ $labels.scope }} were rejected within five minutes.", do: "A client is using an old password, or someone is guessing passwords. The log lines show the user and the address."}
       - alert: PgherdLogCheckpointsTooFrequent

@@ -201,6 +201,10 @@ groups:
     for: 2m
     labels: {severity: warning}
     annotations: {summary: "{{ $value }} clients of gateway {{ $labels.gateway }} are waiting for a server."}
+  - alert: PgherdGatewayRefusesLogins
+    expr: sum by (namespace, scope) (increase(pgherd_gateway_refused_logins_total[5m])) > 20
+    labels: {severity: warning}
+    annotations: {summary: "The gateways of {{ $labels.scope }} have refused more than 20 logins within five minutes."}
   - alert: PgherdPoolerClientsWait
     expr: max by (namespace, scope, instance, database) (pgbouncer_pools_client_maxwait_seconds) > 5
     for: 1m

@@ -115,6 +115,9 @@ PgherdGatewayCannotServe:
 PgherdGatewayClientsWait:
   fires: {'pgherd_gateway_waiting_clients{gateway="g"}': 0x170 5x10}
   quiet: {'pgherd_gateway_waiting_clients{gateway="g"}': 0x179 50}
+PgherdGatewayRefusesLogins:
+  fires: {'pgherd_gateway_refused_logins_total{gateway="g"}': 0+5x180}
+  quiet: {'pgherd_gateway_refused_logins_total{gateway="g"}': 900x170 901x10}
 PgherdPoolerClientsWait:
   fires: {'pgbouncer_pools_client_maxwait_seconds{database="d"}': 6x180}
   quiet: {'pgbouncer_pools_client_maxwait_seconds{database="d"}': 1x180}

@@ -15,6 +15,7 @@ LINES = {
     "ERROR:  out of memory": "PgherdLogOutOfMemory",
     "LOG:  server process (PID 7) was terminated by signal 9: Killed": "PgherdLogOutOfMemory",
     'FATAL:  password authentication failed for user "shop"': "PgherdLogFailedLogins",
+    'INFO login-refused: refused a login from ::1: password authentication failed for user "shop"': "PgherdLogFailedLogins",
     'FATAL:  no pg_hba.conf entry for host "10.0.0.9", user "shop", database "shop", no encryption': "PgherdLogFailedLogins",
     "LOG:  checkpoints are occurring too frequently (9 seconds apart)": "PgherdLogCheckpointsTooFrequent",
     "2026-12-18 16:37:59.383 UTC [a] ERROR guard-fenced: the guard terminated the primary because its lease expired": "PgherdLogGuardFenced",

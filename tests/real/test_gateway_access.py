@@ -4,6 +4,7 @@ import random
 import socket
 import ssl
 import struct
+import subprocess
 
 import pytest
 
@@ -175,6 +176,40 @@ def test_nothing_that_was_sent_before_the_handshake_counts_as_encrypted(herd):
 def test_direct_tls_needs_the_protocol_name(herd):
     with wire.Client(herd.port(), "direct", alpn=None) as client, pytest.raises(wire.ServerError, match="ALPN"):
         client.read()
+
+
+def test_the_status_names_a_user_whom_the_server_refuses_at_the_gateways_address(herd):
+    with rules(herd) as load:
+        load("host all ann all password")
+        assert "cannot pass on" in refusal(herd, user="ann", database="ann")
+        wait_for("the warning", lambda: 'log in for user "ann"' in " ".join(herd.try_ctl("status").stdout.split()))
+
+
+def handshake(port, newest):
+    """The cipher, or nothing."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode, context.maximum_version = False, ssl.CERT_NONE, newest
+    with socket.create_connection(("127.0.0.1", port)) as plain, contextlib.suppress(ssl.SSLError, ConnectionError):
+        plain.sendall(wire.SSL_REQUEST)
+        plain.recv(1)
+        with context.wrap_socket(plain) as secured:
+            return secured.cipher()[0]
+    return None
+
+
+def test_the_servers_tls_versions_ciphers_and_keepalives_hold_at_every_port():
+    def ciphers(newest):
+        return {handshake(herd.port(kind=kind), newest) for kind in ("port", "gateway_port", "standby_gateway_port", "pooler_port")}
+
+    cipher = "ECDHE-ECDSA-CHACHA20-POLY1305"
+    with cluster(pooler={}, parameters={"ssl_ciphers": cipher, "tcp_keepalives_idle": "50min"}) as herd:
+        wait_for("the one cipher", lambda: ciphers(ssl.TLSVersion.TLSv1_2) == {cipher}, 10)
+        with herd.session() as client:
+            timer = ["ss", "-Htno", f"dport = :{client.socket.getsockname()[1]}"]
+            wait_for("the keepalive", lambda: "keepalive,49min" in subprocess.check_output(timer, text=True), 5)
+        herd.configure(postgresql__parameters__ssl_min_protocol_version="TLSv1.3")
+        wait_for("the refusals", lambda: ciphers(ssl.TLSVersion.TLSv1_2) == {None}, 10)
+        assert None not in ciphers(ssl.TLSVersion.TLSv1_3)
 
 
 def test_required_tls_holds_for_the_client_too(herd):

@@ -15,17 +15,20 @@ from herdtest.gateways import cluster
 AT_ONCE = soaks.length(100, 250)
 SCHEMA = """
 create table log (session int, note text); create index on log (session); create sequence numbers;
+create unlogged table staging (session int); create view staged as table staging;
 create schema a; create schema b; create table a.t as select 'a' v; create table b.t as select 'b' v; create table public.t as select 'p' v;
 create function enter(v text) returns text language sql as $$ select set_config('stored.tenant', v, false) $$;
 create function put(k text) returns text language sql as $$ select set_config('made.' || k, 'by function', false) $$;
 create domain checked as int check (set_config('checked.flag', value::text, false) <> '');
 create function defaulted(v text = set_config('defaulted.flag', '1', false)) returns text language sql as 'select v';
-grant usage on schema a, b to web; grant all on log, numbers, a.t, b.t, public.t to web"""
+grant usage on schema a, b to web; grant all on staging, staged, log, numbers, a.t, b.t, public.t to web"""
 SETTINGS = {"work_mem": ["'5MB'", "77"], "timezone": ["'Asia/Tokyo'", "'-7'"], "datestyle": ["'SQL, DMY'", "german"],
             "search_path": ["a, public", "b, a", "''", '"odd name", public'], "default_transaction_isolation": ["serializable"],
             "statement_timeout": ["'1min'"], "application_name": ["'it''s'"], "extra_float_digits": ["-3"], "random_page_cost": ["1.25"],
             "client_encoding": ["latin1"], "standard_conforming_strings": ["off"], "default_transaction_read_only": ["on"],
             "intervalstyle": ["iso_8601"], "client_min_messages": ["error"], "plpgsql.print_strict_params": ["on"]}
+DEFAULTS = {"bytea_output": ["hex", "escape"], "lock_timeout": ["'1min'", "'2min'"], "xmloption": ["document", "content"],
+            "temp_buffers": ["'4MB'", "'9MB'"], "enable_sort": ["off", "on"]}
 CUSTOM = ["app.one", "app.two", "deep.er.name"]
 HIDDEN = ["stored.tenant", "made.x", "scoped.flag", "checked.flag", "defaulted.flag"]
 
@@ -84,7 +87,8 @@ def hazard(dice, seed):
     return dice.choice([[f"select pg_advisory_lock({seed})"], ["select pg_advisory_unlock_all()"], ["create temp table mine as select 1"],
                         ["discard temp"], ["declare c cursor with hold for select generate_series(1, 9)", "fetch c"], ["close all"],
                         ["select setseed(0.5)", "select random()"], ["select public.put('x')"], ["select nextval('public.numbers') > 0"],
-                        ["select set_config('made' || '.x', 'computed', false)"], ["select 1; prepare together as select 2"]])
+                        ["select set_config('made' || '.x', 'computed', false)"], ["select 1; prepare together as select 2"],
+                        *[[f"insert into public.{table} values ({seed})"] for table in ("staging", "staged")]])
 
 
 def script(seed):
@@ -93,11 +97,13 @@ def script(seed):
     kinds = dice.choices([setting, custom, statement, write, notification, hazard], [25, 20, 30, 15, 9, 1], k=20)
     steps = [kind(dice, seed) for kind in kinds]
     used = str(steps)
-    review = [wire.execute("", "4") + wire.SYNC, *map(observe, [*SETTINGS, *CUSTOM, *HIDDEN, "role"]),
+    review = [wire.execute("", "4") + wire.SYNC,
+              *map(observe, [*SETTINGS, *CUSTOM, *HIDDEN, "role", *([] if re.search("(reset|discard) all", used) else DEFAULTS)]),
               "select name, statement, parameter_types, from_sql from pg_prepared_statements order by 1",
               *(wire.execute(name, "5") + wire.SYNC for name in ("p1", "p2")), "select pg_listening_channels() order by 1", "fetch c",
               "table pg_temp.mine", "select count(*) from pg_locks where locktype = 'advisory' and pid = pg_backend_pid()",
               f"select note from public.log where session = {seed} order by 1", "select timestamptz '2020-01-02 03:04Z', 1/3::float8, 'é'",
+              *[f"select count(*) from public.staging where session = {seed}"] * ("public.stag" in used),
               *["select random()"] * ("setseed" in used), *["select currval('public.numbers') > 0"] * ("nextval" in used)]
     options = dice.choice([{}, {"options": "-c work_mem=6MB -c app.one=startup"}, {"TimeZone": "Europe/Berlin"}])
     return options, steps, review
@@ -147,7 +153,17 @@ def disturbed(herd, seed, expected, connected, switched, differences):
     return None
 
 
+def set_defaults(herd, seed):
+    """Of the role and the database, which RESET ALL on the new server gives a session."""
+    dice = random.Random(seed)
+    herd.sql("alter role app reset all", "alter database app reset all",
+             *(f"alter {dice.choice(['role', 'database'])} app set {name} = {dice.choice(values)}"
+               for name, values in dice.sample(sorted(DEFAULTS.items()), 3)))
+
+
 def one_switchover(reference, herd, seeds, differences):
+    for each in (reference, herd):
+        set_defaults(each, seeds[0])
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
         expected = list(pool.map(lambda seed: undisturbed(reference, seed), seeds))
     herd.wait_for_voters()
@@ -157,6 +173,7 @@ def one_switchover(reference, herd, seeds, differences):
                     for seed, answers in zip(seeds, expected, strict=True)]
         try:
             connected.wait(120)
+            set_defaults(herd, seeds[0] + AT_ONCE)  # after all have logged in
             time.sleep(random.Random(seeds[0]).uniform(0, 0.8))
             herd.ctl("switchover", "--force")
         finally:
@@ -185,4 +202,4 @@ def test_each_answer_is_the_same_or_the_session_ends():
 
 def may_be_ended(seed):
     """A statement on the unqualified table becomes invalid when the search path changes."""
-    return re.search(r"advisory_lock|temp table|with hold|setseed|put\(|nextval|'made'|together|from t where", str(script(seed)[1]))
+    return re.search(r"public\.stag|advisory_lock|temp table|with hold|setseed|put\(|nextval|'made'|together|from t where", str(script(seed)[1]))

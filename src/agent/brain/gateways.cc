@@ -46,6 +46,7 @@ Status Gateways::take(api::GatewayReport report, std::string host, Instant now, 
     entry.report = std::move(report);
     entry.host = std::move(host);
     entry.heard = now;
+    if (entry.report.reading) entry.reading_at = now;
     if (const std::string address = address_of(entry);
         address != before && std::exchange(entry.former_address, before) == address)
         entry.alternated = now;
@@ -60,9 +61,14 @@ void Gateways::forget_silent(Instant now) {
 
 Duration Gateways::patience(const ha::Memory& memory) const {
     const auto wait = current_wait(memory);
-    const bool all_ready = std::ranges::all_of(
-        entries_, [&](const auto& entry) { return wait && entry.second.ready_for == wait; });
-    return all_ready ? Duration::zero() : drain_ + kGatewayRoundTrip;
+    Duration longest{};
+    for (const auto& [name, entry] : entries_) {
+        if (wait && entry.ready_for == wait) continue;
+        const Duration reading = wait ? entry.reading_at - *wait : Duration();
+        longest = std::max(
+            longest, std::clamp(reading, drain_, drain_ + api::kLongestGatewayReading) + kGatewayRoundTrip);
+    }
+    return longest;
 }
 
 std::vector<api::GatewayPeer> Gateways::peers_of(const std::string& name) const {
@@ -94,9 +100,12 @@ std::string Gateways::troubles() const {
     return join(all, "; ");
 }
 
-void fields(Codec& codec, Gateways::Entry& entry) {
-    fields(codec, entry.report);
-    codec.always("host", entry.host);
+std::string Gateways::warnings() const {
+    std::vector<std::string> all;
+    for (const auto& [name, entry] : entries_)
+        if (!entry.report.warning.empty())
+            all.push_back(fmt::format("gateway {}: {}", name, entry.report.warning));
+    return join(all, "; ");
 }
 
 }  // namespace pgherd::agent

@@ -26,11 +26,10 @@ class Gateways {
     static constexpr std::size_t kMaxReportBytes = 16 * 1024;
     static constexpr Duration kLongestSilence = 5 * Duration(api::kGatewayReportInterval) / 2;
 
-    struct Entry {
-        api::GatewayReport report;
-        std::string host;
+    struct Entry : api::ListedGateway {
         Instant heard;
         std::optional<Instant> ready_for;  // the wait that began then
+        Instant reading_at;                // when it last reported that
         // A gateway may move, but reports that alternate between two addresses come from two gateways.
         std::string former_address;
         std::optional<Instant> alternated;
@@ -51,14 +50,12 @@ class Gateways {
     std::string summary() const;
     // Gateways that cannot serve clients or that share a name. Empty if there are none.
     std::string troubles() const;
+    std::string warnings() const;
 
   private:
     std::map<std::string, Entry> entries_;
     bool enabled_ = false;
     Duration drain_{};
 };
-
-// An element of GET /gateway.
-void fields(Codec& codec, Gateways::Entry& entry);
 
 }  // namespace pgherd::agent

@@ -137,9 +137,12 @@ api::StewardReport steward_report(const AgentState& state) {
     // Shown beside the duties, as no steward knows the gateways of other machines and pods.
     const Gateways& gateways = state.gateways;
     const bool expected = gateways.enabled() || !gateways.entries().empty();
+    const std::string warnings = gateways.warnings();
     if (expected && !report.duties.empty() && state.serves_as_leader() && gateways.troubles().empty())
-        report.duties.push_back(
-            {.name = "gateways", .state = api::DutyState::well, .text = gateways.summary()});
+        report.duties.push_back({.name = "gateways",
+                                 .state = api::DutyState::well,
+                                 .text = warnings.empty() ? gateways.summary() : warnings,
+                                 .warning = !warnings.empty()});
     return report;
 }
 

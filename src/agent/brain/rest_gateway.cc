@@ -51,9 +51,10 @@ void put_gateway(WriteCall call) {
 }
 
 HttpResponse get_gateway(const AgentState& state, const HttpRequest&) {
-    std::vector<Gateways::Entry> all;
-    for (const auto& [name, entry] : state.gateways.entries()) all.push_back(entry);
-    return {200, to_text(JsonObject{{"gateways", Codec::encode(all)}}), "application/json", {}};
+    api::GatewayList list;
+    for (const auto& [name, entry] : state.gateways.entries())
+        list.gateways.push_back({entry.report, entry.host});
+    return {200, write_json(list), "application/json", {}};
 }
 
 void add_gateway_metrics(Exposition& out, const AgentState& state) {

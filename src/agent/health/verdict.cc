@@ -32,6 +32,9 @@ constexpr auto kUsualHints = std::to_array<UsualHint>({
     {"configuration", "Correct the `pgherd` section with `pgherd ctl edit-config`."},
     {"disk", "Free some space, or enlarge the volume."},
     {"gateway", "See the gateway's log: `pgherd ctl logs -s gateway`."},
+    {"gateways",
+     "The user's `from` and pg_hba must admit the gateways' addresses, with the method scram-sha-256 or "
+     "md5."},
     {"pooler", "See PgBouncer's log: `pgherd ctl logs -s pooler`."},
     {"standby_pooler", "See PgBouncer's log: `pgherd ctl logs -s pooler`."},
     {"verify", "Take a new backup with `pgherd ctl backup --type full`, and run `pgherd ctl verify`."},

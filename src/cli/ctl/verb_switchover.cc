@@ -3,6 +3,7 @@
 
 #include "agent/health/judgement.h"
 #include "agent/health/risky_steps.h"
+#include "cli/ctl/operations.h"
 #include "cli/ctl/verb.h"
 #include "cluster/api/operation.h"
 #include "cluster/model/apply_delay.h"
@@ -201,6 +202,17 @@ Status perform(Context& context, const Loaded& loaded, const SwitchoverOptions& 
     return {};
 }
 
+void warn_of_unlogged_tables(Context& context, const ClusterView& view) {
+    Waiter waiter(context, view);
+    const auto report = api::ask_steward(waiter, view.leader->name.text());
+    if (report && !report->duty("durability").unlogged.empty())
+        context.terminal.complain(
+            fmt::format("Warning: the switchover empties the unlogged tables in these databases: {}. The "
+                        "gateway ends the "
+                        "sessions that use them.",
+                        join(report->duty("durability").unlogged, ", ")));
+}
+
 Status change_leader(Context& context, SwitchoverOptions options) {
     PGHERD_TRY(auto loaded, context.remote.load());
     context.terminal.print("Current cluster topology\n");
@@ -215,6 +227,7 @@ Status change_leader(Context& context, SwitchoverOptions options) {
             context.terminal.complain("Warning: " + risk);
     if (const auto damage = health::damaged_successor(loaded.view, MemberName(options.candidate)))
         context.terminal.complain("Warning: " + *damage);
+    if (!options.failover) warn_of_unlogged_tables(context, loaded.view);
     PGHERD_CHECK(ask_whether(context, loaded.view, options, at));
     auto performed = perform(context, loaded, options, at);
     if (auto after = context.remote.load()) show_list(context, after->view);

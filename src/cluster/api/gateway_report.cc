@@ -19,12 +19,13 @@ constexpr auto kLossWords = std::to_array<LossWords>({
     {SessionLoss::advisory_lock, "advisory_lock", "held an advisory lock"},
     {SessionLoss::temporary_object, "temporary_object", "had a temporary object"},
     {SessionLoss::held_cursor, "held_cursor", "had a cursor WITH HOLD"},
+    {SessionLoss::unlogged_table, "unlogged_table", "may have used an unlogged table"},
     {SessionLoss::replication, "replication", "used the replication protocol"},
     {SessionLoss::computed_setting, "computed_setting", "may have set a parameter with a computed name"},
     {SessionLoss::unreadable_state, "unreadable_state", "had state that could not be read back"},
     {SessionLoss::restore_failed, "restore_failed", "could not be restored on the new server"},
     {SessionLoss::missing_state, "missing_state",
-     "used a sequence value or an invalid prepared statement from before the move"},
+     "used a sequence value, an unlogged table or an invalid prepared statement from before the move"},
     {SessionLoss::no_server, "no_server", "waited for a server for longer than gateway.hold"},
     {SessionLoss::server_lost, "server_lost", "ran on a server that failed"},
 });
@@ -59,9 +60,11 @@ void fields(Codec& codec, GatewayReport& report) {
     codec.always("name", report.name);
     codec.always("port", report.port);
     codec.field("ready", report.ready);
+    codec.field("reading", report.reading);
     codec.field("leaving", report.leaving);
     codec.field("listens", report.listens);
     codec.field("trouble", report.trouble);
+    codec.field("warning", report.warning);
     codec.always("clients", report.clients);
     codec.always("waiting", report.waiting);
     codec.always("logins", report.logins);
@@ -69,6 +72,15 @@ void fields(Codec& codec, GatewayReport& report) {
     codec.always("canceled_commits", report.canceled_commits);
     codec.always("sessions", report.sessions);
     codec.field("move", report.move);
+}
+
+void fields(Codec& codec, ListedGateway& gateway) {
+    fields(codec, gateway.report);
+    codec.always("host", gateway.host);
+}
+
+void fields(Codec& codec, GatewayList& list) {
+    codec.always("gateways", list.gateways);
 }
 
 void fields(Codec& codec, GatewayPeer& peer) {

@@ -18,6 +18,8 @@
 namespace pgherd::api {
 
 inline constexpr std::chrono::seconds kGatewayReportInterval{15};
+// How much longer than `drain` a stop waits for a gateway that keeps reporting `reading`.
+inline constexpr std::chrono::seconds kLongestGatewayReading{15};
 
 // Why a gateway ended a session instead of moving it.
 enum class SessionLoss : std::uint8_t {
@@ -25,6 +27,7 @@ enum class SessionLoss : std::uint8_t {
     advisory_lock,
     temporary_object,
     held_cursor,
+    unlogged_table,
     replication,
     computed_setting,
     unreadable_state,
@@ -59,10 +62,13 @@ struct GatewayReport {
     std::uint16_t port = 0;  // for the primary; other gateways forward cancel requests there
     // The gateway knows that the recipient is about to stop, and has no session left to wait for.
     bool ready = false;
+    // It is not ready although `drain` is over, because it is still reading back idle sessions.
+    bool reading = false;
     // The last report to this recipient, which forgets the gateway.
     bool leaving = false;
     bool listens = false;  // some session has run LISTEN
     std::string trouble;   // why it cannot serve clients
+    std::string warning;   // why it could not serve some client that it had admitted
 
     std::uint64_t clients = 0;
     std::uint64_t waiting = 0;  // sessions and logins that are waiting for a server
@@ -74,6 +80,15 @@ struct GatewayReport {
     std::optional<GatewayMove> move;  // the latest
 
     bool operator==(const GatewayReport&) const = default;
+};
+
+// GET /gateway.
+struct ListedGateway {
+    GatewayReport report;
+    std::string host;  // from which its report came
+};
+struct GatewayList {
+    std::vector<ListedGateway> gateways;
 };
 
 struct GatewayPeer {
@@ -91,6 +106,8 @@ struct GatewayAnswer {
 void fields(Codec& codec, SessionCounts& counts);
 void fields(Codec& codec, GatewayMove& move);
 void fields(Codec& codec, GatewayReport& report);
+void fields(Codec& codec, ListedGateway& gateway);
+void fields(Codec& codec, GatewayList& list);
 void fields(Codec& codec, GatewayPeer& peer);
 void fields(Codec& codec, GatewayAnswer& answer);
 

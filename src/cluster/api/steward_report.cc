@@ -31,6 +31,7 @@ void detail_fields(Codec& codec, DutyReport& duty) {
     codec.field("archive", duty.archive);
     codec.field("files", duty.files);
     codec.field("copy", duty.copy);
+    codec.field("unlogged", duty.unlogged);
     codec.field("upgrade_to", duty.upgrade_to);
     codec.field("latest", duty.latest);
     codec.field("users", duty.users);

@@ -93,6 +93,8 @@ struct DutyReport {
     // collations
     std::optional<std::size_t> databases;
     std::string script;
+    // durability
+    std::vector<std::string> unlogged;  // the databases that have unlogged tables
     // pooler
     std::optional<bool> prepared_statements;
     // pooler_login

@@ -28,6 +28,18 @@ void doubt_reference(ClusterDocument& document, const std::string& key, const st
                          near.empty() ? "" : fmt::format("; did you mean \"{}\"?", near)));
 }
 
+// The members' addresses are not known here, but so few single addresses cannot be all of them and a client.
+bool leaves_out_gateways(const std::vector<std::string>& from, int members) {
+    const auto is_remote_host = [](const std::string& place) {
+        const bool single = !place.contains('/') || place.ends_with(place.contains(':') ? "/128" : "/32");
+        const bool numeric =
+            place.contains(':') || place.find_first_not_of("0123456789./") == std::string::npos;
+        return single && numeric && !place.starts_with("127.") && !place.starts_with("::1");
+    };
+    return !from.empty() && std::cmp_less(from.size(), std::max(members, 2)) &&
+           std::ranges::all_of(from, is_remote_host);
+}
+
 void doubt_users(ClusterDocument& document, const Section& users) {
     const Care& care = document.care;
     for (const auto& [name, user] : care.users) {
@@ -36,6 +48,10 @@ void doubt_users(ClusterDocument& document, const Section& users) {
             document.doubts.emplace(section.path_of(""),
                                     "the agents log in with this account, so the spec does not change it");
         if (user.absent) continue;
+        if (care.gateway.enabled && leaves_out_gateways(user.from, document.members))
+            document.doubts.emplace(section.path_of("from"),
+                                    "must also include the gateways' addresses, or this user cannot log in "
+                                    "through them");
         for (const auto& [key, databases] : {std::pair{"reads", &user.reads}, {"writes", &user.writes}})
             for (const std::string& database : *databases)
                 doubt_reference(document, section.path_of(key), database, care.databases, "database");
@@ -108,6 +124,8 @@ void doubt_client_rules(ClusterDocument& document) {
                   "or set tls.required");
         if (rule.needs_certificate() && !document.parameters.contains("ssl_ca_file"))
             doubt(at, "client certificates require the parameter ssl_ca_file");
+        if (rule.method == "password" && care.gateway.enabled)
+            doubt(at, "the gateway cannot log in with the method password; use scram-sha-256");
         if (rule.method == "ldap" && rule.type != "hostssl" && !care.tls.required)
             doubt(at, "clients send their LDAP password in clear text; use hostssl");
     }

@@ -72,13 +72,14 @@ void Directory::look_up(Server server, Applicant applicant, std::function<void(O
 asio::awaitable<Outcome<Account>> Directory::decide(Server server, Applicant applicant) {
     auto& [startup, origin] = applicant;
     const std::shared_ptr<Desk> desk = desk_for(server);
+    const Instant began = boottime_now();
     Result<Role> role = co_await read_role(*desk, startup.user, startup.database);
     Result<Memberships> memberships =
         role ? co_await read_memberships(*desk, *role->rules, startup) : std::unexpected(role.error());
     if (!memberships && memberships.error().sqlstate == kCharacterNotInRepertoire)
         co_return refuse(errcode::kInvalidAuthorizationSpecification,
                          "the user name or the database name is not valid in the server's encoding");
-    note(memberships ? Status() : std::unexpected(memberships.error()));
+    note(*desk, began, memberships ? Status() : std::unexpected(memberships.error()));
     if (!memberships) co_return cannot_check(memberships.error());
 
     Outcome<Admission> admission = admit(*role->rules, from_, startup, *memberships, origin);
@@ -149,17 +150,26 @@ Async<Memberships> Directory::read_memberships(Desk& desk, const HbaRules& rules
 
 Async<void> Directory::probe(Server server) {
     const std::shared_ptr<Desk> desk = desk_for(server);
+    const Instant began = boottime_now();
     const Result<Role> role = co_await read_role(*desk, "", "");
     const Status outcome = role ? Status() : std::unexpected(role.error());
-    note(outcome);
+    note(*desk, began, outcome);
     co_return outcome;
 }
 
-void Directory::note(const Status& outcome) {
+void Directory::note(Desk& desk, Instant began, const Status& outcome) {
     std::string trouble = outcome ? "" : "cannot look up users: " + outcome.error().message;
-    if (trouble == trouble_) return;
+    const bool unreachable = !outcome && is_outage(outcome.error());
+    const Instant since = unreachable ? std::min(desk.unreachable_since, began) : Instant::max();
+    if (trouble == trouble_ && since == desk.unreachable_since) return;
     trouble_ = std::move(trouble);
+    desk.unreachable_since = since;
     changed_();
+}
+
+Instant Directory::unreachable_since(const std::string& member) const {
+    const auto desk = desks_.find(member);
+    return desk == desks_.end() ? Instant::max() : desk->second->unreachable_since;
 }
 
 std::shared_ptr<Directory::Desk> Directory::desk_for(const Server& server) {

@@ -14,7 +14,7 @@ namespace pgherd::gateway {
 
 class Directory : public Accounts {
   public:
-    // All three outlive it, and may change. `changed` is called when trouble() has.
+    // All three outlive it, and may change. `changed` is called when trouble() or unreachable_since() has.
     Directory(EventLoop& loop, const Settings& settings, const Restrictions& from,
               std::function<void()> changed)
         : loop_(loop),
@@ -31,6 +31,8 @@ class Directory : public Accounts {
     Async<void> probe(Server server);
     // Why the latest attempt has failed on a server that is running; empty if it has not.
     const std::string& trouble() const { return trouble_; }
+    // When the attempts to reach this member's server began to fail; the far future if the latest has not.
+    Instant unreachable_since(const std::string& member) const;
     void learn_login(std::string role) { logins_.announced = std::move(role); }
     // Closes the sessions that were not used since the last call, except that on this member.
     void close_unused(const std::string& kept_member);
@@ -41,6 +43,7 @@ class Directory : public Accounts {
         std::string loaded = {};  // when the server last read its configuration
         std::shared_ptr<const HbaRules> rules = {};
         bool has_patterns = false;  // the server takes "/…" for a regular expression
+        Instant unreachable_since = Instant::max();
     };
     struct Role {
         std::string stored_password;
@@ -53,7 +56,7 @@ class Directory : public Accounts {
     Async<Role> read_role(Desk& desk, std::string user, std::string database);
     Async<void> read_rules(Desk& desk, std::string loaded);
     static Async<Memberships> read_memberships(Desk& desk, const HbaRules& rules, const Startup& startup);
-    void note(const Status& outcome);
+    void note(Desk& desk, Instant began, const Status& outcome);
 
     EventLoop& loop_;
     const Settings& settings_;

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/patroni/dynamic_config.h"
 #include "cluster/spec/cluster_document.h"
 #include "gateway/main/reopening.h"
 #include "postgres/host/limits.h"
@@ -11,6 +12,7 @@ namespace {
 
 constexpr Duration kOutOfDescriptors = std::chrono::milliseconds(100);
 constexpr Duration kGoodbye = std::chrono::seconds(1);
+constexpr Duration kBetweenProbes = std::chrono::milliseconds(500);
 constexpr int kMostThreadsByDefault = 8;
 
 // PostgreSQL needs the other cores: a statement costs it more than relaying costs the gateway.
@@ -64,6 +66,8 @@ void Gateway::heard(api::Change change) {
 void Gateway::read_configuration() {
     const JsonObject& config = watch_.cluster().config;
     if (const Result<Care> care = read_care(config)) view_.wish = care->gateway;
+    if (const Result<DynamicConfig> dynamic = parse_dynamic_config(config))
+        view_.policy = connection_policy(dynamic->parameters);
     view_.from = restrictions(config, {});
     view_.client_tls = encryption(config).offered ? settings_.client_tls : nullptr;
     view_.server_tls = settings_.server_tls;
@@ -71,13 +75,18 @@ void Gateway::read_configuration() {
 }
 
 void Gateway::update_routes() {
-    router_.update(watch_.cluster(), view_.wish, boottime_now());
+    // Attempts from before it served do not count.
+    const bool same_primary = primary_ && watch_.cluster().lock_holder == primary_->member;
+    router_.update(watch_.cluster(), view_.wish, boottime_now(),
+                   same_primary ? std::max(directory_.unreachable_since(primary_->member), primary_since_)
+                                : Instant::max());
     const Routes before = std::exchange(view_.routes, router_.routes());
     const Routes& routes = view_.routes;
     if (before.leader && routes.stopping.contains(before.leader->member)) stopped_in_order_ = true;
     const std::optional<Server> primary = routes.has_primary() ? routes.leader : std::nullopt;
     if (primary != primary_) {
         primary_ = primary;
+        primary_since_ = boottime_now();
         view_.open = false;
         ++epoch_;
         census_changed_.notify();
@@ -94,6 +103,23 @@ void Gateway::update_routes() {
 
 asio::awaitable<void> Gateway::prepare(Server leader) {
     static_cast<void>(co_await directory_.probe(std::move(leader)));
+}
+
+void Gateway::reach_changed() {
+    update_routes();
+    if (!std::exchange(probing_, true)) tasks_.spawn(probe_until_reached());
+}
+
+// While the gateway is cut off, no login looks up a user.
+asio::awaitable<void> Gateway::probe_until_reached() {
+    const auto is_unreachable = [this] {
+        return primary_ && directory_.unreachable_since(primary_->member) != Instant::max();
+    };
+    while (is_unreachable()) {
+        co_await pause_for(kBetweenProbes);
+        if (is_unreachable()) co_await prepare(*primary_);
+    }
+    probing_ = false;
 }
 
 void Gateway::publish() {

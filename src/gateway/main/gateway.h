@@ -31,6 +31,8 @@ class Gateway {
     void read_configuration();
     void update_routes();
     void publish();
+    void reach_changed();
+    asio::awaitable<void> probe_until_reached();
     asio::awaitable<void> prepare(Server leader);
     asio::awaitable<void> reopen(std::uint64_t epoch);
     Status listen();
@@ -39,6 +41,8 @@ class Gateway {
     // --- gateway_reports.cc
     void census_changed();
     void report();
+    enum class Wait : std::uint8_t { none, draining, reading };
+    Wait wait_for(const Census& census);
     void answered(const std::string& api_url, Result<api::GatewayAnswer> answer);
     std::string trouble();
     void tick();
@@ -54,7 +58,7 @@ class Gateway {
     Router router_;
     View view_;  // the next one to be published
     ViewPtr published_;
-    Directory directory_{loop_, settings_, view_.from, [this] { report(); }};
+    Directory directory_{loop_, settings_, view_.from, [this] { reach_changed(); }};
 
     std::atomic<bool> census_is_new_ = false;
     Notifier census_changed_;
@@ -62,6 +66,10 @@ class Gateway {
 
     std::uint64_t epoch_ = 0;        // grows whenever the primary comes or goes
     std::optional<Server> primary_;  // of this epoch
+    Instant primary_since_;
+    bool probing_ = false;
+    int awaited_ = 0;                // sessions on the members that are stopping …
+    Instant progress_at_;            // … and when their number last changed
     std::string former_primary_;     // that clients have used last
     bool stopped_in_order_ = false;  // it has announced its stop
     std::optional<api::GatewayMove> move_;
@@ -74,7 +82,7 @@ class Gateway {
     std::vector<std::unique_ptr<StreamAcceptor>> acceptors_;
     std::vector<std::unique_ptr<SessionThread>> threads_;
     std::size_t next_thread_ = 0;
-    Timer routes_timer_, tick_timer_, peers_timer_, exit_timer_;
+    Timer routes_timer_, reading_timer_, tick_timer_, peers_timer_, exit_timer_;
     Tasks tasks_{loop_.context()};
 };
 

@@ -4,11 +4,14 @@
 #include "gateway/main/gateway.h"
 #include "gateway/session/backend.h"
 #include "lib/base/text.h"
+#include "lib/eventloop/resolve.h"
 
 namespace pgherd::gateway {
 namespace {
 
 constexpr Duration kAskForPeers = std::chrono::milliseconds(100);  // anybody can announce a peer
+constexpr Duration kNoProgress = std::chrono::seconds(1);
+constexpr Duration kWhileReading = std::chrono::milliseconds(200);
 constexpr Duration kTroubleCounts = std::chrono::seconds(10);
 
 }  // namespace
@@ -36,6 +39,27 @@ std::string Gateway::trouble() {
     return fails && boottime_now() - troubled_since_ >= kTroubleCounts ? directory_.trouble() : "";
 }
 
+// `drain` limits transactions. Idle sessions are waited for as long as reading them back makes progress. An
+// upgrade stops all members at once, and only the leader waits, so all stopping members count.
+Gateway::Wait Gateway::wait_for(const Census& census) {
+    int awaited = 0;
+    bool drained = true;
+    for (const auto& [member, count] : census.awaited) {
+        if (!view_.routes.stopping.contains(member)) continue;
+        awaited += count;
+        drained = drained && router_.has_drained(member);
+    }
+    if (std::exchange(awaited_, awaited) != awaited) progress_at_ = boottime_now();
+    if (awaited == 0 || (drained && boottime_now() >= progress_at_ + kNoProgress)) return Wait::none;
+    if (drained && !reading_timer_)
+        reading_timer_ = loop_.clock().call_at(after(kWhileReading), [this] {
+            const Timer fired = std::move(reading_timer_);
+            reporter_.repeat();
+            report();
+        });
+    return drained ? Wait::reading : Wait::draining;
+}
+
 void Gateway::report() {
     const Census census = board_.census();
     const Routes& routes = view_.routes;
@@ -44,21 +68,20 @@ void Gateway::report() {
     common.port = settings_.config.listen.port;
     common.listens = census.listeners > 0;
     common.trouble = trouble();
+    common.warning = board_.recent_refusal();
     common.clients = static_cast<std::uint64_t>(census.clients);
     common.waiting = static_cast<std::uint64_t>(census.waiting);
     common.move = move_;
     for (const auto& [member, count] : census.sessions) informed_.insert(member);
-    // An upgrade stops all members at once, and only the leader waits.
-    const bool awaits = std::ranges::any_of(routes.stopping, [&](const std::string& member) {
-        return census.awaited.contains(member) && !router_.has_drained(member);
-    });
+    const Wait wait = wait_for(census);
     const bool finished = view_.closing && census.clients == 0;
     Reporter::Reports reports;
     for (const api::ClusterMember& member : watch_.cluster().members) {
         if (finished || member.api_url.empty() || !(member.leads() || informed_.contains(member.name)))
             continue;
         api::GatewayReport& report = reports[member.api_url] = common;
-        report.ready = routes.stopping.contains(member.name) && !awaits;
+        report.ready = routes.stopping.contains(member.name) && wait == Wait::none;
+        report.reading = routes.stopping.contains(member.name) && wait == Wait::reading;
     }
     reporter_.update(reports);
     if (finished && reporter_.finished()) loop_.stop();
@@ -91,7 +114,9 @@ void Gateway::tick() {
                                               join(settings_.config.members, ", "));
     directory_.close_unused(view_.routes.leader ? view_.routes.leader->member : "");
     if (const std::string why = trouble(); !why.empty()) log_.error("trouble", why);
-    if (troubled_since_ != Instant::max()) tasks_.spawn(prepare(*primary_));
+    // It also finds out that it is cut off before a client does.
+    if (primary_ && (troubled_since_ != Instant::max() || !is_loopback(primary_->address.host)))
+        tasks_.spawn(prepare(*primary_));
     informed_.clear();
     reporter_.repeat();
     report();

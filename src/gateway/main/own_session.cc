@@ -89,8 +89,12 @@ Async<void> OwnSession::open() {
             {"sslmode", server_.may_lack_tls ? "prefer" : config.sslmode},
             {"sslrootcert", server_.may_lack_tls ? "" : config.sslrootcert},
             {"gssencmode", "disable"},
+            {"keepalives_idle", "5"},
+            {"keepalives_interval", "2"},
+            {"tcp_user_timeout", "5000"},
             {"client_encoding", "SQL_ASCII"},
-            {"options", sql::usual_settings() + " -c search_path=pg_catalog"}};
+            {"options", sql::usual_settings() + " -c search_path=pg_catalog -c tcp_keepalives_idle=15 "
+                                                "-c tcp_keepalives_interval=5 -c tcp_user_timeout=30000"}};
         auto opened = co_await sql::Connection::open(std::move(parameters), after(kOwnAnswer));
         if (opened) {
             connection_ = std::move(*opened);

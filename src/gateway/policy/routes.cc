@@ -2,13 +2,16 @@
 
 #include <algorithm>
 
+#include "cluster/api/gateway_report.h"
 #include "cluster/patroni/site_state.h"
 
 namespace pgherd::gateway {
 namespace {
 
 // A stop that is still announced this long after `drain` is taken to have failed, unless it is an upgrade.
-constexpr Duration kLongestStop = std::chrono::seconds(15);
+constexpr Duration kLongestStop = api::kLongestGatewayReading + std::chrono::seconds(15);
+// By then, the standbys of a primary that is lost have stopped streaming.
+constexpr Duration kCutOff = std::chrono::seconds(8);
 
 Server server_of(const api::ClusterMember& member) {
     return {member.name, {member.host, member.port}, member.tls == false};
@@ -34,7 +37,8 @@ Order Routes::order_for(Port port, const std::string& member, bool read_only) co
     return better.empty() || has_member(better, member) ? Order::stay : Order::rebalance;
 }
 
-void Router::update(const api::ClusterSnapshot& cluster, const GatewayWish& wish, Instant now) {
+void Router::update(const api::ClusterSnapshot& cluster, const GatewayWish& wish, Instant now,
+                    Instant unreachable_since) {
     const std::vector<Server> former_standbys = std::exchange(routes_, {}).standbys;
     find_stopping(cluster, wish, now);
     const auto site = read_site_state(cluster.config);
@@ -61,6 +65,18 @@ void Router::update(const api::ClusterSnapshot& cluster, const GatewayWish& wish
     }
     if (routes_.standbys.empty() && waiting_leader && !routes_.stopping.contains(waiting_leader->member))
         routes_.standbys.push_back(*waiting_leader);
+    judge_reach(cluster, now, unreachable_since);
+}
+
+// A standby that streams shows that the leader is alive. A gateway that hears no agent keeps seeing one.
+void Router::judge_reach(const api::ClusterSnapshot& cluster, Instant now, Instant unreachable_since) {
+    if (unreachable_since == Instant::max() || !routes_.has_primary()) return;
+    const Instant certain = unreachable_since + kCutOff;
+    if (now < certain) next_update_ = std::min(next_update_, certain);
+    routes_.cut_off =
+        now >= certain && std::ranges::any_of(cluster.members, [&](const api::ClusterMember& member) {
+            return !member.leads() && (member.streams() || cluster.stale);
+        });
 }
 
 void Router::find_stopping(const api::ClusterSnapshot& cluster, const GatewayWish& wish, Instant now) {

@@ -37,6 +37,7 @@ struct Routes {
     bool leader_serves = false;
     bool standby_cluster = false;  // the leader is read-only
     bool replica_site = false;
+    bool cut_off = false;          // this gateway cannot reach the leader, and no failover is to be expected
     std::vector<Server> standbys;  // that are fit for readers
     std::set<std::string> members;
     std::set<std::string> stopping;
@@ -51,7 +52,9 @@ struct Routes {
 
 class Router {
   public:
-    void update(const api::ClusterSnapshot& cluster, const GatewayWish& wish, Instant now);
+    // `unreachable_since`: when this gateway's attempts to reach the leader's server began to fail.
+    void update(const api::ClusterSnapshot& cluster, const GatewayWish& wish, Instant now,
+                Instant unreachable_since = Instant::max());
 
     const Routes& routes() const { return routes_; }
     // Whether transactions on this stopping member have had their time.
@@ -61,6 +64,7 @@ class Router {
 
   private:
     void find_stopping(const api::ClusterSnapshot& cluster, const GatewayWish& wish, Instant now);
+    void judge_reach(const api::ClusterSnapshot& cluster, Instant now, Instant unreachable_since);
 
     Routes routes_;
     std::map<std::string, Instant> announced_;  // when each member's stop was first seen

@@ -1,62 +1,67 @@
-// What is read back from an idle session, and how it is rebuilt on another server.
+// What is read back from an idle session.
 //
 // The queries run as the client, under the client's settings. They therefore qualify what a search_path or a
 // temporary table could hide, contain no backslash, and change nothing that the client could observe.
 #pragma once
 
 #include <expected>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
-#include "cluster/api/gateway_report.h"
-#include "gateway/protocol/batch.h"
+#include "gateway/policy/statement_trials.h"
+#include "gateway/policy/stored_code.h"
 #include "gateway/protocol/pipeline.h"
 
 namespace pgherd::gateway {
 
-// Why a session cannot move.
-struct Obstacle {
-    api::SessionLoss loss;
-    std::string detail = {};
-};
-// What the client is told.
-Notice notice_of(const Obstacle& obstacle);
-
 struct SessionState {
+    // Every parameter that can differ between two sessions on one server.
     struct Setting {
-        std::string name;
+        enum class Source : std::uint8_t {
+            server,   // its default or its configuration
+            login,    // a default of the role or the database, or an option of the client
+            session,  // SET
+            custom,   // not known
+        };
         std::string value;
-        bool own = false;  // the session has set it; others are set only where the new default differs
-    };
-    struct Statement {
-        std::string name;
-        std::string text;
-        bool from_sql = false;  // made by PREPARE
-        TypeList parameter_types = {};
-        TypeList result_types = {};
+        Source source = Source::server;
     };
 
+    std::map<std::string, Setting> settings;
+    std::string statement_timeout;  // which is not among them
+    std::string session_user;
+    std::string role;
+    bool may_call_set_config = true;
     std::vector<std::string> libraries;
-    std::vector<Setting> settings;  // in the order in which they must be applied
     std::vector<Statement> statements;
     std::set<std::string> missing_statements;  // the names of those that cannot be prepared again
-    std::vector<std::string> channels;
+    std::set<std::string> channels;
     std::string position;  // the session may have seen all WAL up to this LSN
+    // Two servers that share it have the same contents in their unlogged tables. Empty on a standby, and if
+    // there are no such tables.
+    std::string unlogged_epoch;
 };
 
-Batch state_query(const std::set<std::string>& custom_names);
-std::expected<SessionState, Obstacle> read_state(const Batch& answered, const UnnamedStatement& unnamed);
+// The first round trip, which is repeated on the new server.
+class StateQuery {
+  public:
+    StateQuery(const StoredCode& code, const Clues& session);
 
-// The second round trip, if there are statements: their types as the client knows them.
-Batch description_query(const SessionState& state);
-std::optional<Obstacle> read_descriptions(const Batch& answered, SessionState& state);
+    void append_to(Batch& batch) const;
+    // It is at the end of the batch.
+    static std::expected<SessionState, Obstacle> read(const Batch& answered);
 
-Batch restoration(const SessionState& state);
-// The new server has not come as far as the old one had: it is lagging, or commits were lost.
-bool lacks_position(const Batch& answered);
-// A driver's statement that the new server has refused is added to `state.missing_statements`.
-std::optional<Obstacle> check_restoration(const Batch& answered, SessionState& state);
+  private:
+    std::vector<std::string> parameters_;
+};
+
+// The second round trip finds the types of the statements, as the client knows them. It fails for one whose
+// table is gone or has other columns by now. Prepared again, the latter would return rows that the client
+// decodes by the old description.
+StatementTrials begin_descriptions(SessionState& state, const UnnamedStatement& unnamed);
+std::optional<Obstacle> take_descriptions(SessionState& state, const StatementTrials& finished);
 
 }  // namespace pgherd::gateway

@@ -1,5 +1,7 @@
 #include "gateway/protocol/batch.h"
 
+#include <utility>
+
 namespace pgherd::gateway {
 namespace {
 
@@ -61,19 +63,21 @@ Batch& Batch::end_step() {
     return *this;
 }
 
-Batch& Batch::with_timeout(const std::string& timeout) {
-    // Unlike SET LOCAL, this draws no warning in an implicit transaction. It returns no row.
-    return parse(kOwnStatement, "SELECT WHERE pg_catalog.set_config('statement_timeout', $1, true) IS NULL")
-        .execute(kOwnStatement, {timeout})
-        .close(kOwnStatement);
+Batch& Batch::command(std::string_view sql, const std::vector<std::string>& parameters) {
+    return close(kOwnStatement).parse(kOwnStatement, sql).execute(kOwnStatement, parameters);
 }
 
-Batch& Batch::query(std::string_view sql, const std::vector<std::string>& parameters) {
-    return parse(kOwnStatement, sql)
-        .execute(kOwnStatement, parameters)
-        .end_step()
-        .close(kOwnStatement)
-        .end_step();
+Batch& Batch::begin(const std::vector<std::string>& settings) {
+    in_transaction_ = !settings.empty();
+    if (in_transaction_) command("BEGIN");
+    for (const std::string& setting : settings) command("SET LOCAL " + setting);
+    return *this;
+}
+
+Batch& Batch::finish() {
+    end_step();
+    if (std::exchange(in_transaction_, false)) command("ROLLBACK");
+    return close(kOwnStatement).end_step();
 }
 
 Outcome<void> Batch::take(const Message& message) {

@@ -29,10 +29,15 @@ class Batch {
     Batch& describe(std::string_view name);
     Batch& close(std::string_view name);
     Batch& end_step();
-    // The rest of this step runs with this statement_timeout instead of the session's.
-    Batch& with_timeout(const std::string& timeout);
-    // One step that runs a statement, and one that removes it. The client's unnamed statement survives.
-    Batch& query(std::string_view sql, const std::vector<std::string>& parameters = {});
+    // The client's unnamed statement survives the functions below.
+    Batch& command(std::string_view sql, const std::vector<std::string>& parameters = {});
+    // Begins a transaction with these settings, such as "work_mem = '1MB'", unless there are none.
+    Batch& begin(const std::vector<std::string>& settings);
+    // Ends the step, and adds one that cleans up after command() and begin().
+    Batch& finish();
+    Batch& query(std::string_view sql, const std::vector<std::string>& parameters = {}) {
+        return command(sql, parameters).finish();
+    }
 
     const std::string& request() const { return request_; }
     // An error if the server ends the session.
@@ -48,11 +53,12 @@ class Batch {
     std::string request_;
     std::vector<Step> steps_;
     std::size_t finished_ = 0;
+    bool in_transaction_ = false;
     Parameters parameters_;
     std::string notifications_;
 };
 
-// The name under which query() prepares its statement.
+// The name under which command() prepares its statement.
 inline constexpr std::string_view kOwnStatement = "pgherd gateway";
 
 // A value of type text[].

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <functional>
+#include <utility>
 
 #include "gateway/protocol/sql_cursor.h"
 
@@ -17,9 +18,26 @@ constexpr auto kFunctionsWithUnreadableState = std::to_array<std::string_view>(
     {"setseed", "dblink_connect", "dblink_connect_u", "pg_backup_start", "pg_start_backup",
      "pg_replication_origin_session_setup", "set_user", "set_user_u", "pgv_set", "pgv_insert"});
 
-std::array<std::size_t, 2> filter_bits(std::string_view word, std::size_t bits) {
+template <std::size_t kBits>
+std::array<std::size_t, 3> filter_bits(const std::bitset<kBits>&, std::string_view word) {
     const std::size_t hash = std::hash<std::string_view>()(word);
-    return {hash % bits, hash / bits % bits};
+    return {hash % kBits, hash / kBits % kBits, hash / kBits / kBits % kBits};
+}
+
+void insert(auto& filter, std::string_view word) {
+    for (const std::size_t bit : filter_bits(filter, word)) filter[bit] = true;
+}
+
+bool may_contain(const auto& filter, std::string_view word) {
+    return word.empty() ||
+           std::ranges::all_of(filter_bits(filter, word), [&](std::size_t bit) { return filter[bit]; });
+}
+
+// `rest` follows the word DO.
+bool begins_block(std::string_view rest) {
+    SqlCursor cursor(rest);
+    return cursor.take("$") || cursor.take("'") || cursor.take_word("e") || cursor.take_word("u") ||
+           cursor.take_word("language");
 }
 
 bool is_call(std::string_view rest) {
@@ -47,6 +65,25 @@ bool may_be_above_warning(std::string_view rest) {
 
 }  // namespace
 
+Words words_in(std::string_view text) {
+    Words words;
+    for (auto at = text.begin(); (at = std::find_if(at, text.end(), is_word_character)) != text.end();) {
+        const bool escaped = at != text.begin() && at[-1] == '\\';  // "\nname" in an escape string
+        const auto end = std::find_if_not(at, text.end(), is_word_character);
+        const std::string_view word(std::exchange(at, end), end);
+        words.insert(to_lower(word.substr(0, kLongestWord)));
+        if (escaped) words.insert(to_lower(word.substr(1, kLongestWord)));
+    }
+    return words;
+}
+
+std::string word_for(std::string_view name) {
+    const auto end = std::find_if(name.rbegin(), name.rend(), is_word_character);
+    const std::string_view word(std::find_if_not(end, name.rend(), is_word_character).base(), end.base());
+    const bool is_ascii = std::ranges::none_of(word, [](unsigned char c) { return c >= 0x80; });
+    return is_ascii && !word.empty() && !is_digit(word.front()) ? to_lower(word) : "";
+}
+
 void Clues::add_name(std::string_view name) {
     if (iequals(name, "seed")) unreadable_state = true;
     if (!name.contains('.')) return;
@@ -56,15 +93,21 @@ void Clues::add_name(std::string_view name) {
         computed_name = true;
 }
 
-void Clues::add_call(std::string_view word) {
-    for (const std::size_t bit : filter_bits(word, calls_.size())) calls_.set(bit);
+void Clues::add_word(std::string_view word) {
+    insert(words_, word);
+    if (forbidden && forbidden->contains(word)) has_forbidden_word = true;
 }
 
-bool Clues::may_have_called(std::string_view function) const {
-    const auto last_word = std::find_if_not(function.rbegin(), function.rend(), is_word_character).base();
-    const std::string word = to_lower({last_word, function.end()});
-    return word.empty() || std::ranges::all_of(filter_bits(word, calls_.size()),
-                                               [&](std::size_t bit) { return calls_[bit]; });
+void Clues::add_call(std::string_view word) {
+    insert(calls_, word);
+}
+
+bool Clues::may_have_mentioned(std::string_view word) const {
+    return may_contain(words_, word);
+}
+
+bool Clues::may_have_called(std::string_view word) const {
+    return may_contain(calls_, word);
 }
 
 void SqlScanner::scan(std::string_view piece, bool last) {
@@ -72,7 +115,7 @@ void SqlScanner::scan(std::string_view piece, bool last) {
     if (last) {
         scan_words(piece, piece.size());
         unscanned_ = {};
-        if (has_open_set_ && has_execute_) clues_->computed_name = true;
+        if (open_sets_ > open_updates_ && has_execute_) clues_->computed_name = true;
     } else if (piece.size() > 2 * kLookahead) {
         unscanned_.erase(0, scan_words(piece, piece.size() - kLookahead));
     }
@@ -84,7 +127,8 @@ std::size_t SqlScanner::scan_words(std::string_view text, std::size_t limit) {
     while (at < limit) {
         const char first = text[at];
         if (!is_word_character(first)) {
-            if (first == ';') in_update_ = false;
+            if (first == ';') in_update_ = false, open_updates_ += std::exchange(update_lacks_set_, false);
+            begins_line_ = first == '\n' || (begins_line_ && is_sql_blank(first));
             if (first == '\\')
                 ++at;  // "\nSET" in an escape string
             else if (!is_sql_blank(first))
@@ -99,14 +143,31 @@ std::size_t SqlScanner::scan_words(std::string_view text, std::size_t limit) {
                 word[size++] = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
         if (!is_digit(first)) examine({word.data(), size}, text.substr(at, kLookahead));
         before_word_ = first;
+        begins_line_ = false;
     }
     return std::min(at, text.size());
 }
 
 void SqlScanner::examine(std::string_view word, std::string_view rest) {
-    if (word == "set") return examine_set(rest);
-    if (word == "update" || word == "alter") in_update_ = true;
-    if (word == "execute") in_update_ = false, has_execute_ = true;
+    clues_->add_word(word);
+    if (word == "set") examine_set(rest);
+    if (word == "load") examine_load(rest);
+    if (word == "update" || word == "alter") {
+        in_update_ = true;
+        const bool begins = before_word_ == '\'' || before_word_ == '$' || previous_ == Word::do_;
+        if (begins && rest.starts_with(' ')) update_lacks_set_ = true;
+    }
+    if (word == "function" || word == "procedure" || (word == "do" && begins_block(rest))) procedural_ = true;
+    if (word == "execute" && procedural_) {
+        in_update_ = false, has_execute_ = true;
+        SqlCursor command(rest);
+        if (!command.take("'") || !command.take_word("set")) clues_->add_word(Clues::kDynamicSql);
+    }
+    previous_ = word == "begin" || word == "then" || word == "else" || word == "loop" ? Word::opens_block
+                : word == "execute" || (word == "format" && previous_ == Word::runs_string)
+                    ? Word::runs_string
+                : word == "do" ? Word::do_
+                               : Word::other;
     if (word == "prepare" || word == "pg_prepared_statements") concerns_statements_ = true;
     if (word == "reset" && before_word_ == ';') clues_->add_name(SqlCursor(rest).take_name());
     if (word == "client_min_messages" && may_be_above_warning(rest)) clues_->hides_warnings = true;
@@ -119,7 +180,17 @@ void SqlScanner::examine(std::string_view word, std::string_view rest) {
     if (std::ranges::count(kFunctionsWithUnreadableState, word) > 0) clues_->unreadable_state = true;
 }
 
+// Outside of procedural code, the command's tag shows it.
+void SqlScanner::examine_load(std::string_view rest) {
+    SqlCursor cursor(rest);
+    const bool is_command = before_word_ == ';' || before_word_ == '$' || begins_line_ ||
+                            previous_ == Word::opens_block || previous_ == Word::runs_string;
+    if (procedural_ && is_command && (cursor.take("'") || cursor.take("%"))) clues_->unreadable_state = true;
+}
+
 void SqlScanner::examine_set(std::string_view rest) {
+    update_lacks_set_ = false;
+    if (rest.starts_with("\":")) return;  // a key in JSON
     SqlCursor cursor(rest);
     const bool local = !cursor.take_word("session") && cursor.take_word("local");
     const std::string name = cursor.take_name();
@@ -133,7 +204,9 @@ void SqlScanner::examine_set(std::string_view rest) {
     if (next == '&' || (cursor.peek() == '\0' && rest.size() == kLookahead)) clues_->computed_name = true;
     const bool begins_a_string = std::string_view("'\"$;").contains(before_word_);
     const bool open = name.empty() || name.contains('.') || name.contains('$') || next == '\'' || next == '%';
-    if (begins_a_string && open) has_open_set_ = true;
+    if (!begins_a_string || !open) return;
+    if (previous_ == Word::runs_string && has_execute_) clues_->computed_name = true;
+    ++open_sets_;
 }
 
 void SqlScanner::examine_set_config(std::string_view rest) {

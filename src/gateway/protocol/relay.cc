@@ -67,6 +67,8 @@ void Relay::from_client(std::string_view& input, std::string& to_server) {
         if (requests_.reveals_missing_statement())
             ending_ = {Ending::Cause::missing_state,
                        {.message = "an invalid prepared statement was not moved"}};
+        else if (clues_.has_forbidden_word)
+            ending_ = {Ending::Cause::missing_state, {.message = "the move has emptied the unlogged tables"}};
         else
             to_server.append(piece->header).append(piece->bytes);
     }

@@ -15,7 +15,8 @@ constexpr std::uint32_t kSetseedOid = 1599;
 void RequestWatch::see(const Piece& piece) {
     if (piece.type == 'd') return;  // CopyData
     if (piece.type == 'Q' || piece.type == 'P') {
-        if (piece.first()) scanner_.emplace(clues_, piece.type == 'P');
+        using Text = SqlScanner::Text;
+        if (piece.first()) scanner_.emplace(clues_, piece.type == 'P' ? Text::prepared : Text::query);
         scanner_->scan(piece.bytes, piece.last);
         if (scanner_->concerns_statements() && !reserved_names_.empty()) reveals_missing_statement_ = true;
     }

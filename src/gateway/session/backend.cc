@@ -18,11 +18,22 @@ Notice explain_refusal(Notice error) {
     return error;
 }
 
+// As options of the login they outlast RESET ALL. They come last, and so replace the client's.
+Startup with_keepalives(Startup startup) {
+    const auto seconds = [](Duration time) { return std::to_string(time / std::chrono::seconds(1)); };
+    startup.options.insert(startup.options.end(),
+                           {{"tcp_keepalives_idle", seconds(kServerKeepalives.idle)},
+                            {"tcp_keepalives_interval", seconds(kServerKeepalives.interval)},
+                            {"tcp_keepalives_count", std::to_string(kServerKeepalives.count)}});
+    return startup;
+}
+
 }  // namespace
 
 Pending<Backend> Backend::open(std::shared_ptr<Waker> waker, Server server, Login login) {
     PGHERD_CO_TRY(auto link, co_await Link::connect(std::move(waker), server.address));
     Backend backend(std::move(server), std::move(link));
+    backend.expect(Reach::usual);
     PGHERD_CO_CHECK(co_await backend.secure(login));
     PGHERD_CO_CHECK(co_await backend.log_in(login));
     co_return backend;
@@ -30,8 +41,7 @@ Pending<Backend> Backend::open(std::shared_ptr<Waker> waker, Server server, Logi
 
 // Traffic that leaves the machine is encrypted even if the client's is not.
 Pending<void> Backend::secure(const Login& login) {
-    if (!login.tls.context || (!login.client_has_tls && link_->is_on_this_machine()))
-        co_return Outcome<void>();
+    if (!login.tls.context || (!login.client_has_tls && is_local_)) co_return Outcome<void>();
     link_->send(packet_of(TlsRequest{}));
     PGHERD_CO_TRY(const std::string answer, co_await link_->read_exactly(1));
     if (answer == "S")
@@ -44,7 +54,7 @@ Pending<void> Backend::secure(const Login& login) {
 
 Pending<void> Backend::log_in(const Login& login) {
     ServerLogin exchange(login.credentials, link_->channel_binding(), random_bytes(18));
-    link_->send(packet_of(login.startup));
+    link_->send(packet_of(is_local_ ? login.startup : with_keepalives(login.startup)));
     while (true) {
         PGHERD_CO_TRY(const Message message, co_await link_->read_message(kLongestOwnAnswer));
         Fields fields(message.body);
@@ -74,6 +84,12 @@ Pending<void> Backend::run(Batch& batch) {
         PGHERD_CO_CHECK(batch.take(message));
     }
     co_return Outcome<void>();
+}
+
+void Backend::expect(Reach reach) {
+    using namespace std::chrono_literals;
+    link_->set_keepalives(reach == Reach::usual ? (is_local_ ? Keepalives() : kServerKeepalives)
+                                                : Keepalives{1s, 1s, 6, reach == Reach::lost ? 5s : 0s});
 }
 
 void Backend::terminate() {

@@ -12,6 +12,11 @@
 
 namespace pgherd::gateway {
 
+// For both ends of a connection to another machine. The server thus frees the locks of a gateway that is
+// lost.
+inline constexpr Keepalives kServerKeepalives{
+    .idle = std::chrono::seconds(5), .interval = std::chrono::seconds(2), .count = 5};
+
 class Backend {
   public:
     struct Login {
@@ -25,6 +30,13 @@ class Backend {
 
     // After an error the session is of no use.
     Pending<void> run(Batch& batch);
+    // How soon the connection is closed if the server's host does not respond.
+    enum class Reach : std::uint8_t {
+        usual,
+        doubtful,
+        lost,  // also with data in flight, which cuts off a server that merely does not read
+    };
+    void expect(Reach reach);
     // Says goodbye, so that the server logs no lost connection.
     void terminate();
 
@@ -37,12 +49,14 @@ class Backend {
     std::string take_notices() { return std::exchange(notices_, {}); }
 
   private:
-    Backend(Server server, std::unique_ptr<Link> link) : server_(std::move(server)), link_(std::move(link)) {}
+    Backend(Server server, std::unique_ptr<Link> link)
+        : server_(std::move(server)), link_(std::move(link)), is_local_(link_->is_on_this_machine()) {}
     Pending<void> secure(const Login& login);
     Pending<void> log_in(const Login& login);
 
     Server server_;
     std::unique_ptr<Link> link_;
+    bool is_local_;
     std::string key_;
     Parameters parameters_;
     std::string notices_;

@@ -1,7 +1,11 @@
 #include "gateway/session/board.h"
 
+#include <algorithm>
+
 namespace pgherd::gateway {
 namespace {
+
+constexpr Duration kRefusalIsShown = std::chrono::minutes(10);
 
 void add_to(std::map<std::string, int>& counts, const std::string& member, int sign) {
     if ((counts[member] += sign) == 0) counts.erase(member);
@@ -57,6 +61,32 @@ std::uint64_t Board::begin_login(std::function<void()> evict, std::size_t limit)
 void Board::end_login(std::uint64_t number) {
     const std::scoped_lock lock(mutex_);
     logins_.erase(number);
+}
+
+std::string Board::change_seat(const std::string& seat, const std::vector<Server>& targets) {
+    const std::scoped_lock lock(mutex_);
+    if (!seat.empty()) --seats_[seat];
+    if (targets.empty()) return {};
+    const auto taken = [&](const Server& server) {
+        return std::pair(seats_[server.member], server.member != seat);
+    };
+    const std::string& best = std::ranges::min_element(targets, {}, taken)->member;
+    ++seats_[best];
+    return best;
+}
+
+void Board::note_refusal(std::string text) {
+    {
+        const std::scoped_lock lock(mutex_);
+        refusal_ = std::move(text);
+        refused_at_ = boottime_now();
+    }
+    changed_();
+}
+
+std::string Board::recent_refusal() const {
+    const std::scoped_lock lock(mutex_);
+    return boottime_now() < refused_at_ + kRefusalIsShown ? refusal_ : "";
 }
 
 void Board::count(std::uint64_t api::GatewayReport::* counter) {

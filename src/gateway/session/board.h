@@ -58,6 +58,15 @@ class Board {
     std::uint64_t begin_login(std::function<void()> evict, std::size_t limit);
     void end_login(std::uint64_t number);
 
+    // Readers are spread over `targets` by seats. Gives up `seat`, which may be empty, for one on the target
+    // that has the fewest, but keeps it if that would not make them more even. Without targets it gives none.
+    std::string change_seat(const std::string& seat, const std::vector<Server>& targets);
+
+    // A server has refused the gateway's own address for a client that the rules admit.
+    void note_refusal(std::string text);
+    // The latest, for some minutes.
+    std::string recent_refusal() const;
+
     void count(std::uint64_t api::GatewayReport::* counter);
     // A session has moved, or was ended for this reason.
     void count_move(Port port, std::optional<api::SessionLoss> loss);
@@ -86,6 +95,9 @@ class Board {
     Census census_;
     std::set<std::string> stopping_;
     int max_clients_ = 0;
+    std::map<std::string, int> seats_;  // by member
+    std::string refusal_;
+    Instant refused_at_;
     std::map<std::uint64_t, std::function<void()>> logins_;
     std::uint64_t next_login_ = 1;
     api::GatewayReport counters_;

@@ -20,9 +20,9 @@ int select_alpn(SSL*, const unsigned char** selected, unsigned char* size, const
     return SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
-Pending<void> accept_direct_tls(Link& client, TlsContext tls) {
+Pending<void> accept_direct_tls(Link& client, TlsContext tls, TlsPolicy policy) {
     if (!tls) co_return refuse(errcode::kProtocolViolation, "received a direct SSL request, but SSL is off");
-    PGHERD_CO_CHECK(co_await client.accept_tls(*tls->native_handle()));
+    PGHERD_CO_CHECK(co_await client.accept_tls(*tls->native_handle(), std::move(policy)));
     if (client.negotiated_alpn()) co_return Outcome<void>();
     co_return refuse(errcode::kProtocolViolation,
                      "received direct SSL connection request without ALPN protocol negotiation extension");
@@ -41,9 +41,9 @@ void offer_alpn(SSL_CTX& context) {
     SSL_CTX_set_alpn_select_cb(&context, select_alpn, nullptr);
 }
 
-Pending<std::variant<Startup, CancelRequest>> greet(Link& client, TlsContext tls) {
+Pending<std::variant<Startup, CancelRequest>> greet(Link& client, TlsContext tls, TlsPolicy policy) {
     PGHERD_CO_TRY(const bool direct, co_await client.begins_with_tls());
-    if (direct) PGHERD_CO_CHECK(co_await accept_direct_tls(client, tls));
+    if (direct) PGHERD_CO_CHECK(co_await accept_direct_tls(client, tls, policy));
     // One request for each kind of encryption may come first.
     for (int packets = 0; packets < 3; ++packets) {
         PGHERD_CO_TRY(FirstPacket packet, co_await receive_first_packet(client));
@@ -51,7 +51,7 @@ Pending<std::variant<Startup, CancelRequest>> greet(Link& client, TlsContext tls
         if (auto* cancel = std::get_if<CancelRequest>(&packet)) co_return std::move(*cancel);
         const bool accepted = std::holds_alternative<TlsRequest>(packet) && tls && !client.encrypted();
         client.send(accepted ? "S" : "N");
-        if (accepted) PGHERD_CO_CHECK(co_await client.accept_tls(*tls->native_handle()));
+        if (accepted) PGHERD_CO_CHECK(co_await client.accept_tls(*tls->native_handle(), policy));
     }
     co_return refuse(errcode::kProtocolViolation, "too many requests for encryption");
 }

@@ -11,7 +11,7 @@
 namespace pgherd::gateway {
 
 // Negotiates TLS if the client wants it and there is a `tls`, and reads what the client has come for.
-Pending<std::variant<Startup, CancelRequest>> greet(Link& client, TlsContext tls);
+Pending<std::variant<Startup, CancelRequest>> greet(Link& client, TlsContext tls, TlsPolicy policy);
 
 Pending<Credentials> authenticate(Link& client, std::string user, Account account, std::string mock_seed);
 

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cerrno>
+#include <climits>
 
 #include <fmt/format.h>
 #include <netinet/tcp.h>
@@ -16,7 +17,6 @@ namespace {
 
 constexpr std::size_t kPeekSize = std::size_t{16} * 1024;
 constexpr int kBulkRecord = 4096;  // more records usually follow
-constexpr int kAcknowledgmentTimeoutMs = 5000;
 
 void set_option(int socket, int level, int option, int value) {
     ::setsockopt(socket, level, option, &value, sizeof value);
@@ -45,20 +45,15 @@ Async<Descriptor> connect_socket(Waker& waker, asio::ip::tcp::endpoint endpoint)
     co_return Descriptor(socket.release());
 }
 
-void apply_timeouts(int socket, Link::Timeouts timeouts) {
-    using enum Link::Timeouts;
-    set_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, timeouts == usual ? 60 : 1);
-    set_option(socket, IPPROTO_TCP, TCP_KEEPINTVL, timeouts == usual ? 10 : 1);
-    set_option(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, timeouts == short_all ? kAcknowledgmentTimeoutMs : 0);
+template <class Unit>
+int count_of(Duration duration, int most) {
+    return static_cast<int>(std::min<std::int64_t>(std::chrono::ceil<Unit>(duration).count(), most));
 }
 
 }  // namespace
 
 Link::Link(std::shared_ptr<Waker> waker, Descriptor socket, std::string peer) : peer_(std::move(peer)) {
     set_option(socket.get(), IPPROTO_TCP, TCP_NODELAY, 1);
-    set_option(socket.get(), SOL_SOCKET, SO_KEEPALIVE, 1);
-    apply_timeouts(socket.get(), timeouts_);
-    set_option(socket.get(), IPPROTO_TCP, TCP_KEEPCNT, 6);
     StreamDescriptor descriptor(waker->executor());
     boost::system::error_code error;
     descriptor.assign(socket.get(), error);
@@ -247,9 +242,16 @@ bool Link::is_on_this_machine() const {
     return address_at(socket, ::getpeername) == address_at(socket, ::getsockname);
 }
 
-void Link::set_timeouts(Timeouts timeouts) {
-    if (std::exchange(timeouts_, timeouts) != timeouts)
-        apply_timeouts(socket_->descriptor.native_handle(), timeouts);
+void Link::set_keepalives(const Keepalives& keepalives) {
+    using std::chrono::milliseconds, std::chrono::seconds;
+    if (std::exchange(keepalives_, keepalives) == keepalives) return;
+    const int socket = socket_->descriptor.native_handle();
+    set_option(socket, SOL_SOCKET, SO_KEEPALIVE, 1);
+    set_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, count_of<seconds>(keepalives.idle, SHRT_MAX));
+    set_option(socket, IPPROTO_TCP, TCP_KEEPINTVL, count_of<seconds>(keepalives.interval, SHRT_MAX));
+    set_option(socket, IPPROTO_TCP, TCP_KEEPCNT, keepalives.count);
+    set_option(socket, IPPROTO_TCP, TCP_USER_TIMEOUT,
+               count_of<milliseconds>(keepalives.user_timeout, INT_MAX));
 }
 
 }  // namespace pgherd::gateway

@@ -7,12 +7,14 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 
 #include <openssl/types.h>
 
+#include "cluster/spec/connection_policy.h"
 #include "gateway/protocol/message.h"
 #include "gateway/session/waker.h"
 #include "lib/base/descriptor.h"
@@ -63,7 +65,7 @@ class Link {
     Pending<bool> begins_with_tls();
     // `host`: what the server's certificate must be valid for; empty = anything.
     Pending<void> connect_tls(SSL_CTX& context, std::string host);
-    Pending<void> accept_tls(SSL_CTX& context);
+    Pending<void> accept_tls(SSL_CTX& context, TlsPolicy policy);
     bool encrypted() const { return tls_ != nullptr; }
     bool negotiated_alpn() const;
     // For tls-server-end-point (RFC 5929): the hash of the TLS server's certificate. Empty if there is none.
@@ -72,12 +74,7 @@ class Link {
     std::string peer_address() const;
     bool is_on_this_machine() const;
     // How soon the link is closed if the peer's host is gone.
-    enum class Timeouts : std::uint8_t {
-        usual,
-        short_keepalive,
-        short_all,  // also for unacknowledged data, which cuts off a peer that merely does not read
-    };
-    void set_timeouts(Timeouts timeouts);
+    void set_keepalives(const Keepalives& keepalives);
 
   private:
     struct Socket;
@@ -99,7 +96,7 @@ class Link {
     std::string unsent_;
     bool closed_ = false;
     bool cannot_send_ = false;
-    Timeouts timeouts_ = Timeouts::usual;
+    std::optional<Keepalives> keepalives_;
 };
 
 // Fresh bytes from OpenSSL's generator.

@@ -10,6 +10,18 @@
 #include "lib/base/assert.h"
 
 namespace pgherd::gateway {
+namespace {
+
+bool apply(const TlsPolicy& policy, SSL* tls) {
+    SSL_set_options(tls, SSL_OP_CIPHER_SERVER_PREFERENCE);
+    return SSL_set_min_proto_version(tls, TLS1_VERSION + policy.oldest_minor) == 1 &&
+           SSL_set_max_proto_version(tls, TLS1_VERSION + policy.newest_minor) == 1 &&
+           (policy.ciphers.empty() || SSL_set_cipher_list(tls, policy.ciphers.c_str()) == 1) &&
+           (policy.tls13_ciphers.empty() || SSL_set_ciphersuites(tls, policy.tls13_ciphers.c_str()) == 1) &&
+           (policy.groups.empty() || SSL_set1_groups_list(tls, policy.groups.c_str()) == 1);
+}
+
+}  // namespace
 
 bool Link::tls_may_continue(int result) {
     const int error = SSL_get_error(tls_, result);
@@ -43,8 +55,14 @@ Pending<void> Link::connect_tls(SSL_CTX& context, std::string host) {
     co_return co_await handshake();
 }
 
-Pending<void> Link::accept_tls(SSL_CTX& context) {
+Pending<void> Link::accept_tls(SSL_CTX& context, TlsPolicy policy) {
     PGHERD_CO_CHECK(co_await begin_tls(context));
+    if (!apply(policy, tls_)) {
+        ERR_clear_error();
+        closed_ = cannot_send_ = true;
+        co_return refuse(errcode::kInvalidParameterValue,
+                         "the gateway does not support the server's ssl_ciphers or ssl_groups");
+    }
     SSL_set_accept_state(tls_);
     co_return co_await handshake();
 }

@@ -30,8 +30,11 @@ asio::awaitable<void> Session::run() {
 
 void Session::reconsider() {
     const auto wanted = [&](const Server& server) {
-        return std::ranges::count(view().routes.targets(port_), server) > 0;
+        const Routes& routes = view().routes;
+        return std::ranges::count(routes.targets(port_), server) > 0 &&
+               !(routes.cut_off && server == routes.leader);
     };
+    client_.set_keepalives(view().policy.keepalives);
     if (backend_) update_order();
     if (attempt_ ? !wanted(*attempt_) : order_ == Order::abandon && moving_)
         waker_->set_deadline(boottime_now());
@@ -42,13 +45,19 @@ void Session::update_order() {
     const Routes& routes = view().routes;
     const std::string& member = backend_->server().member;
     Order order = routes.order_for(port_, member, in_hot_standby(relay_.parameters()));
+    if (port_ == Port::readers) {
+        if (routes.targets(port_) != seated_among_) take_seat(routes.targets(port_));
+        if (order == Order::stay && !seat_.empty() && seat_ != member) order = Order::rebalance;
+    }
     if (view().closing && order != Order::abandon) order = Order::leave;
     const bool listed = routes.members.contains(member);
+    const bool lost =
+        (port_ == Port::readers && !listed) || (routes.cut_off && routes.leader->member == member);
     // A former standby leader may have lost the lock together with its host.
     const bool deposed = port_ == Port::primary && order == Order::rebalance;
-    backend_->link().set_timeouts(port_ == Port::readers && !listed ? Link::Timeouts::short_all
-                                  : deposed                         ? Link::Timeouts::short_keepalive
-                                                                    : Link::Timeouts::usual);
+    backend_->expect(lost      ? Backend::Reach::lost
+                     : deposed ? Backend::Reach::doubtful
+                               : Backend::Reach::usual);
     if (view().open) gated_ = false;
     if (order != order_ && order != Order::abandon) {
         ordered_at_ = boottime_now();
@@ -174,6 +183,7 @@ void Session::deliver_cancel() {
 
 asio::awaitable<void> Session::finish(End end) {
     surroundings_.board.remove_key(key_);
+    take_seat({});
     if (const auto* obstacle = std::get_if<Obstacle>(&end)) {
         surroundings_.board.count_move(port_, obstacle->loss);
         Notice notice = notice_of(*obstacle);

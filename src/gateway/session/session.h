@@ -1,8 +1,8 @@
 // One client, and the one server session that belongs to it.
 //
 // run() is the whole life of a connection: log in (session_login.cc), relay (session.cc), and move to another
-// server when the routes demand it (session_move.cc). A session that cannot move with all its state is ended
-// with SQLSTATE 57P01. No request is ever sent twice.
+// server when the routes demand it (session_read.cc and session_move.cc). A session that cannot move with all
+// its state is ended with SQLSTATE 57P01. No request is ever sent twice.
 #pragma once
 
 #include <expected>
@@ -11,6 +11,7 @@
 #include <string>
 
 #include "gateway/policy/grace.h"
+#include "gateway/policy/restoration.h"
 #include "gateway/protocol/relay.h"
 #include "gateway/session/backend.h"
 #include "gateway/session/surroundings.h"
@@ -37,11 +38,26 @@ class Session : public std::enable_shared_from_this<Session> {
 
     // To follow the current order.
     struct Attempts {
-        std::optional<Obstacle> obstacle;  // that the latest one has met …
-        std::uint64_t obstacle_round = 0;  // … after this many rounds
-        std::shared_ptr<SharedCode> code;  // the stored code that was last used
+        std::optional<Obstacle> obstacle = {};  // that the latest one has met …
+        std::uint64_t obstacle_round = 0;       // … after this many rounds
+        std::shared_ptr<SharedCode> code = {};  // the stored code that was last used
         bool given_up = false;
-        Grace grace;
+        Instant retry_at = Instant::max();  // of a move that is not necessary
+        int retries = 0;
+        Grace grace = {};
+    };
+    // All that is needed to rebuild the session.
+    struct Luggage {
+        SessionState state;
+        StateQuery query;
+        std::optional<Obstacle> unlogged_use;
+        std::shared_ptr<const Words> unlogged_words;
+    };
+    // Why a server has not taken the session.
+    struct Setback {
+        enum class Kind : std::uint8_t { lasting, transient, full };
+        Obstacle obstacle;
+        Kind kind = Kind::lasting;
     };
 
     // --- session_login.cc
@@ -55,6 +71,8 @@ class Session : public std::enable_shared_from_this<Session> {
     asio::awaitable<void> welcome();
     asio::awaitable<void> pass_on(CancelRequest request);
     std::optional<Server> choose_target();
+    void take_seat(std::vector<Server> targets);
+    void avoid(const Server& server);
 
     // --- session.cc
     asio::awaitable<End> serve();
@@ -75,19 +93,24 @@ class Session : public std::enable_shared_from_this<Session> {
 
     // --- session_move.cc
     Step follow_order();
+    void drain();
     Instant grace_end(bool is_blocked);
     Step try_to_move();
     void give_up(Obstacle obstacle);
-    Movable<SessionState> read_back();
-    Movable<SessionState> read_back(std::shared_ptr<SharedCode> shared);
-    Movable<std::shared_ptr<SharedCode>> stored_code();
-    Movable<void> ask(Batch& batch);
     bool settle_for_own_server(const Obstacle& failure);
-    Step move(SessionState state);
+    Step move(Luggage luggage);
     std::optional<End> check_parked();
     bool has_backend();
-    Pending<std::optional<End>> restore(Server server, SessionState& state);
-    std::optional<End> switch_to(Backend next, const Batch& restored, const SessionState& state);
+    asio::awaitable<std::expected<std::optional<End>, Setback>> restore(Server server,
+                                                                        const Luggage& luggage);
+    std::optional<End> switch_to(Backend next, bool listens, const Parameters& changed,
+                                 std::string_view notifications);
+
+    // --- session_read.cc
+    Movable<Luggage> read_back();
+    Movable<Luggage> read_back(std::shared_ptr<SharedCode> shared);
+    Movable<std::shared_ptr<SharedCode>> stored_code();
+    Movable<void> ask(Batch& batch);
 
     Surroundings& surroundings_;
     const Port port_;
@@ -103,6 +126,8 @@ class Session : public std::enable_shared_from_this<Session> {
     std::optional<Server> attempt_;  // the server that is being waited for; a new view may end that wait
     Server checked_server_;          // whose rules have admitted the client at the login
     std::uint64_t login_number_ = 0;
+    std::string seat_;                  // the member on which a reader belongs …
+    std::vector<Server> seated_among_;  // … as long as these are the targets
 
     Order order_ = Order::stay;
     Instant ordered_at_;

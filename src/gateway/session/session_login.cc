@@ -38,7 +38,8 @@ Session::Step Session::begin() {
     login_number_ = board.begin_login(evict, static_cast<std::size_t>(limit));
     applicant_.origin = {.address = client_.peer_address(), .local = client_.is_on_this_machine()};
     waker_->set_deadline(after(kLoginTime));
-    auto wish = co_await greet(client_, view().client_tls);
+    client_.set_keepalives(view().policy.keepalives);
+    auto wish = co_await greet(client_, view().client_tls, view().policy.tls);
     Outcome<void> outcome;
     if (!wish)
         outcome = std::unexpected(wish.error());
@@ -92,7 +93,27 @@ Pending<void> Session::log_in(Startup startup) {
 std::optional<Server> Session::choose_target() {
     const std::vector<Server> targets = view().routes.targets(port_);
     if (targets.empty()) return std::nullopt;
-    return targets[port_ == Port::readers ? surroundings_.next_target++ % targets.size() : 0];
+    if (port_ == Port::primary) return targets.front();
+    if (targets != seated_among_) take_seat(targets);
+    return *std::ranges::find(targets, seat_, &Server::member);
+}
+
+// The connections of a parallel pg_dump share a snapshot, so they need one server, whichever gateway they
+// use.
+void Session::take_seat(std::vector<Server> targets) {
+    if (port_ == Port::primary) return;
+    seated_among_ = targets;
+    const std::pair<std::string, std::string> dumps("application_name", "pg_dump");
+    if (targets.size() > 1 && std::ranges::count(applicant_.startup.options, dumps) > 0) targets.resize(1);
+    seat_ = surroundings_.board.change_seat(seat_, targets);
+}
+
+// A reader's next attempt goes to another target, if there is one. A move that can wait keeps its goal.
+void Session::avoid(const Server& server) {
+    if (order_ == Order::rebalance) return;
+    std::vector<Server> others = seated_among_;
+    std::erase(others, server);
+    if (!others.empty()) seat_ = surroundings_.board.change_seat(seat_, others);
 }
 
 // After an error it also waits a moment.
@@ -102,10 +123,12 @@ Pending<Server> Session::wait_for_target(Instant deadline, std::optional<Notice>
         const Instant now = boottime_now();
         const bool admitted = now >= earliest && (view().open || port_ == Port::readers);
         if (view().closing) co_return refuse(errcode::kCannotConnectNow, "the gateway is shutting down");
-        if (auto target = admitted ? choose_target() : std::nullopt) co_return *target;
-        // The client may have another host to try.
+        // In both cases, the client may have another host to try.
+        if (view().routes.cut_off && choose_target() == view().routes.leader)
+            co_return refuse(errcode::kCannotConnectNow, "this gateway cannot reach the primary");
         if (port_ == Port::primary && view().routes.replica_site && !view().routes.has_primary())
             co_return refuse(errcode::kCannotConnectNow, "the other site is the primary site");
+        if (auto target = admitted ? choose_target() : std::nullopt) co_return *target;
         client_.peek();
         if (client_.closed() || evicted_)
             co_return refuse(errcode::kConnectionFailure, "the client has left");
@@ -128,6 +151,7 @@ Pending<Account> Session::find_account(Instant deadline) {
         Outcome<Account> account = co_await look_up(checked_server_);
         if (account || !is_transient(account.error())) co_return account;
         error = account.error();
+        avoid(checked_server_);
     }
 }
 
@@ -168,9 +192,8 @@ Pending<Backend> Session::connect(Server server) {
         co_return refuse(errcode::kCannotConnectNow, "the server is shutting down");
     attempt_ = server;
     waker_->set_deadline(after(kServerLoginTime));
-    Outcome<Backend> backend =
-        co_await Backend::open(waker_, std::move(server),
-                               {applicant_.startup, credentials_, view().server_tls, client_.encrypted()});
+    Outcome<Backend> backend = co_await Backend::open(
+        waker_, server, {applicant_.startup, credentials_, view().server_tls, client_.encrypted()});
     attempt_.reset();
     // The view may be behind, and the former primary back as a standby.
     if (backend && in_hot_standby(backend->parameters()) && port_ == Port::primary &&
@@ -178,7 +201,13 @@ Pending<Backend> Session::connect(Server server) {
         backend->terminate();
         backend = refuse(errcode::kCannotConnectNow, "the server is not the primary");
     }
-    if (!backend) present(before);
+    if (backend) co_return backend;
+    present(before);
+    avoid(server);
+    if (backend.error().sqlstate == errcode::kInvalidAuthorizationSpecification &&
+        !backend.error().hint.empty())
+        surroundings_.board.note_refusal(fmt::format(R"(pg_hba.conf does not let it log in for user "{}")",
+                                                     printable(applicant_.startup.user)));
     co_return backend;
 }
 

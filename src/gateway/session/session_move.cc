@@ -1,8 +1,6 @@
 // How a session changes servers: at an idle point its state is read back, the client is held, and the same
 // state is built on the next server. The old connection stays open as long as its server runs, so it still
 // delivers notifications, and the session simply goes on there if the stop is called off.
-#include <fmt/format.h>
-
 #include "gateway/session/session.h"
 
 namespace pgherd::gateway {
@@ -10,8 +8,10 @@ namespace {
 
 using api::SessionLoss;
 
-constexpr Duration kReadBackTime = std::chrono::seconds(10);
 constexpr Duration kMoveRetry = std::chrono::milliseconds(50);
+constexpr Duration kWhileFull = std::chrono::milliseconds(500);  // each refusal is a line in the server's log
+constexpr Duration kFirstRetry = std::chrono::seconds(1);        // of a move that is not necessary
+constexpr int kMostDoublings = 6;
 
 Notice gateway_shutdown() {
     return {.sqlstate = std::string(errcode::kAdminShutdown),
@@ -30,6 +30,12 @@ Session::Step Session::follow_order() {
     }
     if (!attempts_.given_up && (replicates || relay_.lost_track()))
         give_up({replicates ? SessionLoss::replication : SessionLoss::unreadable_state});
+    if (attempts_.given_up && boottime_now() >= attempts_.retry_at) {
+        attempts_ = {.retries = attempts_.retries + 1};
+        update_order();
+    }
+    if (attempts_.given_up) waker_->set_deadline(attempts_.retry_at);
+    if (!attempts_.given_up && !relay_.idle()) drain();
     if (attempts_.given_up || !relay_.idle()) co_return std::nullopt;
     const bool tried = attempts_.obstacle && attempts_.obstacle_round == relay_.rounds();
     if (const Instant until = grace_end(tried); boottime_now() < until) {
@@ -41,6 +47,15 @@ Session::Step Session::follow_order() {
     if (!tried) co_return co_await try_to_move();
     give_up(*attempts_.obstacle);
     co_return std::nullopt;
+}
+
+// After `drain`, the server does not wait for this transaction. The session still moves if it ends in time.
+void Session::drain() {
+    const Instant drained = ordered_at_ + view().wish.drain;
+    if (boottime_now() < drained)
+        waker_->set_deadline(drained);
+    else if (order_ == Order::leave)
+        present(&Presence::awaited, false);
 }
 
 Instant Session::grace_end(bool is_blocked) {
@@ -55,7 +70,7 @@ Instant Session::grace_end(bool is_blocked) {
 
 Session::Step Session::try_to_move() {
     moving_ = true;
-    std::expected<SessionState, Obstacle> state = co_await read_back();
+    std::expected<Luggage, Obstacle> state = co_await read_back();
     if (!state && !backend_is_usable_) co_return state.error();
     if (!state) {
         attempts_.obstacle = state.error();
@@ -75,72 +90,10 @@ void Session::give_up(Obstacle obstacle) {
     attempts_.obstacle = std::move(obstacle);
     attempts_.given_up = true;
     if (order_ == Order::leave) present(&Presence::awaited, false);
+    if (order_ == Order::rebalance)
+        attempts_.retry_at = after(kFirstRetry * (1 << std::min(attempts_.retries, kMostDoublings)));
     update_order();
-}
-
-Session::Movable<void> Session::ask(Batch& batch) {
-    const Outcome<void> answered = co_await backend_->run(batch);
-    std::string news;
-    relay_.report(batch.parameters(), news);
-    relay_.from_server(batch.notifications(), news);
-    client_.send(news);
-    if (answered) co_return std::expected<void, Obstacle>();
-    backend_is_usable_ = false;
-    co_return std::unexpected(Obstacle{SessionLoss::unreadable_state, answered.error().message});
-}
-
-Session::Movable<std::shared_ptr<SharedCode>> Session::stored_code() {
-    const auto encoding = relay_.parameters().find("client_encoding");
-    std::shared_ptr<SharedCode>& slot =
-        surroundings_
-            .stored_code[{backend_->server().member, applicant_.startup.database, applicant_.startup.user,
-                          encoding == relay_.parameters().end() ? "" : encoding->second}];
-    if (!slot) slot = std::make_shared<SharedCode>();
-    const std::shared_ptr<SharedCode> shared = slot;
-    // An older copy may lack a function that this session has called.
-    const Instant needed = boottime_now();
-    const auto is_current = [&] { return shared->code && shared->as_of >= needed; };
-    while (!is_current() && shared->being_read) co_await shared->finished.wait(Instant::max());
-    if (is_current()) co_return shared;
-
-    shared->being_read = true;
-    const Instant begun = boottime_now();
-    StoredCode code;
-    Batch bodies = StoredCode::bodies_query();
-    std::expected<void, Obstacle> read = co_await ask(bodies);
-    if (read) read = code.read_bodies(bodies);
-    if (std::optional<Batch> callers = read ? code.callers_query() : std::nullopt) {
-        read = co_await ask(*callers);
-        if (read) read = code.read_callers(*callers);
-    }
-    // A failure may be this session's own, such as a short lock_timeout. The next one tries again.
-    if (read) {
-        shared->code = std::move(code);
-        shared->as_of = begun;
-    }
-    shared->being_read = false;
-    shared->finished.notify();
-    PGHERD_CO_CHECK(read);
-    co_return shared;
-}
-
-Session::Movable<SessionState> Session::read_back() {
-    waker_->set_deadline(after(kReadBackTime));
-    // Reading the stored code is slow, so a retry first checks with the old copy that the obstacle is gone.
-    if (attempts_.code) PGHERD_CO_CHECK(co_await read_back(attempts_.code));
-    PGHERD_CO_TRY(attempts_.code, co_await stored_code());
-    co_return co_await read_back(attempts_.code);
-}
-
-Session::Movable<SessionState> Session::read_back(std::shared_ptr<SharedCode> shared) {
-    if (auto obstacle = shared->code->obstacle_for(relay_.clues())) co_return std::unexpected(*obstacle);
-    Batch query = state_query(shared->code->names_for(relay_.clues()));
-    PGHERD_CO_CHECK(co_await ask(query));
-    PGHERD_CO_TRY(SessionState state, read_state(query, relay_.unnamed()));
-    Batch descriptions = description_query(state);
-    PGHERD_CO_CHECK(co_await ask(descriptions));
-    if (auto obstacle = read_descriptions(descriptions, state)) co_return std::unexpected(*obstacle);
-    co_return state;
+    waker_->post();
 }
 
 bool Session::has_backend() {
@@ -164,21 +117,22 @@ std::optional<Session::End> Session::check_parked() {
 
 // Gives up a move that is not necessary. Returns false if the session cannot stay.
 bool Session::settle_for_own_server(const Obstacle& failure) {
-    attempts_.given_up = order_ == Order::rebalance && has_backend();
-    if (attempts_.given_up) attempts_.obstacle = failure;
-    return attempts_.given_up;
+    if (order_ != Order::rebalance || !has_backend()) return false;
+    give_up(failure);
+    return true;
 }
 
-Session::Step Session::move(SessionState state) {
-    const bool listens = !state.channels.empty();
-    const Presence parked{.client = true,
-                          .member = presence_.member,
-                          .waiting = true,
-                          .parked = port_ == Port::primary,
-                          .listens = listens};
+Session::Step Session::move(Luggage luggage) {
+    const bool listens = !luggage.state.channels.empty();
+    Presence parked{.client = true,
+                    .member = presence_.member,
+                    .waiting = true,
+                    .parked = port_ == Port::primary,
+                    .listens = listens};
     Instant retry_at = boottime_now(), patience = Instant::max();
     // A new standby leader may need a moment to replay what the session has seen on the former one.
-    const Instant replay_deadline = after(port_ == Port::primary ? view().wish.drain : Duration());
+    const Instant replay_deadline =
+        after(port_ == Port::primary && attempts_.retries == 0 ? view().wish.drain : Duration());
     std::string last_error;
     while (true) {
         present(parked);
@@ -194,14 +148,15 @@ Session::Step Session::move(SessionState state) {
             continue;
         }
         if (const auto target = boottime_now() >= retry_at ? choose_target() : std::nullopt) {
-            const Outcome<std::optional<End>> restored = co_await restore(*target, state);
+            const auto restored = co_await restore(*target, luggage);
             if (restored) co_return *restored;
-            last_error = restored.error().message;
-            retry_at = after(kMoveRetry);
-            const Obstacle failure{SessionLoss::restore_failed, last_error};
-            const bool transient = is_transient(restored.error());
-            if (transient && boottime_now() < replay_deadline) continue;
-            if (!settle_for_own_server(failure) && !transient) co_return failure;
+            const auto& [failure, kind] = restored.error();
+            last_error = failure.detail;
+            retry_at = after(kind == Setback::Kind::full ? kWhileFull : kMoveRetry);
+            // The others do not wait for it. Readers make room when the former primary is back as a standby.
+            if (kind == Setback::Kind::full && !listens) parked.parked = false;
+            if (kind == Setback::Kind::transient && boottime_now() < replay_deadline) continue;
+            if (!settle_for_own_server(failure) && kind == Setback::Kind::lasting) co_return failure;
             continue;
         }
         waker_->set_deadline(boottime_now() < retry_at ? retry_at : patience);
@@ -211,48 +166,67 @@ Session::Step Session::move(SessionState state) {
     }
 }
 
-// An error leaves the session parked.
-Pending<std::optional<Session::End>> Session::restore(Server server, SessionState& state) {
-    PGHERD_CO_CHECK(co_await look_up(server));
-    PGHERD_CO_TRY(Backend next, co_await connect(server));
-    Batch batch = restoration(state);
-    attempt_ = server;
-    const Outcome<void> ran = co_await next.run(batch);
-    attempt_.reset();
-    PGHERD_CO_CHECK(ran);
-    // A standby that is behind will catch up.
-    const bool behind = lacks_position(batch);
-    const auto obstacle = behind ? Obstacle{SessionLoss::restore_failed,
-                                            "the new server lacks commits that the session may have seen"}
-                                 : check_restoration(batch, state);
-    if (!obstacle) co_return switch_to(std::move(next), batch, state);
-    const bool transient = behind && in_hot_standby(next.parameters());
-    next.terminate();
-    co_return refuse(transient ? errcode::kCannotConnectNow : errcode::kObjectNotInPrerequisiteState,
-                     obstacle->detail);
+// A setback leaves the session parked.
+asio::awaitable<std::expected<std::optional<Session::End>, Session::Setback>> Session::restore(
+    Server server, const Luggage& luggage) {
+    using enum Setback::Kind;
+    const auto refused = [](const Notice& error) {
+        const bool is_full = error.sqlstate == errcode::kTooManyConnections;
+        return std::unexpected(Setback{{SessionLoss::restore_failed, error.message},
+                                       is_full               ? full
+                                       : is_transient(error) ? transient
+                                                             : lasting});
+    };
+    if (const auto admitted = co_await look_up(server); !admitted) co_return refused(admitted.error());
+    Outcome<Backend> next = co_await connect(server);
+    if (!next) co_return refused(next.error());
+    Restoration restoration(luggage.state, luggage.query);
+    Parameters changed;
+    std::string notifications;
+    while (std::optional<Batch> batch = restoration.next_query()) {
+        attempt_ = server;
+        const Outcome<void> ran = co_await next->run(*batch);
+        attempt_.reset();
+        if (!ran) co_return refused(ran.error());
+        restoration.take(*batch);
+        for (const auto& [name, value] : batch->parameters()) changed[name] = value;
+        notifications += batch->notifications();
+    }
+    std::optional<Obstacle> obstacle = restoration.obstacle();
+    if (!obstacle && restoration.has_lost_unlogged_tables()) obstacle = luggage.unlogged_use;
+    if (obstacle) {
+        next->terminate();
+        // A standby that is behind will catch up.
+        const bool behind = restoration.lacks_position() && in_hot_standby(next->parameters());
+        co_return std::unexpected(Setback{std::move(*obstacle), behind ? transient : lasting});
+    }
+    if (auto end = switch_to(std::move(*next), !luggage.state.channels.empty(), changed, notifications))
+        co_return end;
+    for (const std::string& name : restoration.missing_statements()) relay_.note_missing_statement(name);
+    if (restoration.has_lost_unlogged_tables()) relay_.clues().forbidden = luggage.unlogged_words;
+    co_return std::nullopt;
 }
 
-std::optional<Session::End> Session::switch_to(Backend next, const Batch& restored,
-                                               const SessionState& state) {
+std::optional<Session::End> Session::switch_to(Backend next, bool listens, const Parameters& changed,
+                                               std::string_view notifications) {
     std::string news;
     for (std::string_view last; !(last = backend_->link().receive(surroundings_.input)).empty();)
         relay_.from_server(last, news);
     client_.send(std::exchange(news, {}));
     if (!relay_.can_interrupt()) return Obstacle{SessionLoss::server_lost};
     // Only an orderly end shows that the old server has delivered all notifications.
-    if (!state.channels.empty() && !relay_.ending()) return Obstacle{SessionLoss::server_lost};
-    if (!state.channels.empty() && view().open)
+    if (listens && !relay_.ending()) return Obstacle{SessionLoss::server_lost};
+    if (listens && view().open)
         return Obstacle{SessionLoss::restore_failed, "it may have missed notifications"};
     if (has_backend()) backend_->terminate();
 
     backend_ = std::move(next);
-    Parameters parameters = restored.parameters();
+    Parameters parameters = changed;
     parameters.insert(backend_->parameters().begin(), backend_->parameters().end());
     relay_.attach(backend_->process());
     relay_.report(parameters, news);
-    relay_.from_server(restored.notifications(), news);
+    relay_.from_server(notifications, news);
     client_.send(news);
-    for (const std::string& name : state.missing_statements) relay_.note_missing_statement(name);
     order_ = Order::stay;
     gated_ = port_ == Port::primary;
     surroundings_.board.count_move(port_, std::nullopt);

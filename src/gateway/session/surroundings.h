@@ -10,6 +10,7 @@
 #include "gateway/policy/stored_code.h"
 #include "gateway/session/accounts.h"
 #include "gateway/session/board.h"
+#include "gateway/session/turns.h"
 #include "gateway/session/view.h"
 #include "lib/ports/log.h"
 
@@ -29,9 +30,9 @@ struct Surroundings {
     Log& log;
     ViewPtr view;
 
-    // By member, database, user and encoding. It is forgotten with each new view.
-    std::map<std::array<std::string, 4>, std::shared_ptr<SharedCode>> stored_code = {};
-    std::size_t next_target = 0;  // readers take the standbys in turn
+    // By member, database and user. It is forgotten with each new view.
+    std::map<std::array<std::string, 3>, std::shared_ptr<SharedCode>> stored_code = {};
+    Turns turns = {};  // for reading sessions back
     // In use only until the session waits again.
     std::array<char, std::size_t{64} * 1024> input = {};
     std::string output = {};

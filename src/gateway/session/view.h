@@ -8,6 +8,7 @@
 
 #include "cluster/api/gateway_report.h"
 #include "cluster/spec/access.h"
+#include "cluster/spec/connection_policy.h"
 #include "gateway/policy/routes.h"
 #include "lib/http/tls.h"
 
@@ -25,6 +26,7 @@ struct View {
     Routes routes;
     GatewayWish wish;
     Restrictions from;
+    ConnectionPolicy policy;
     TlsContext client_tls;  // null = clients are offered none
     ServerTls server_tls;
     std::string mock_seed;  // see ClientLogin

@@ -24,6 +24,11 @@ struct Lookup {
 
 }  // namespace
 
+bool is_loopback(const std::string& host) {
+    error_code error;
+    return asio::ip::make_address(host, error).is_loopback() || iequals(host, "localhost");
+}
+
 Async<std::vector<tcp::endpoint>> resolve(std::string host, std::uint16_t port, Instant deadline) {
     error_code error;
     if (const auto address = asio::ip::make_address(host, error); !error)

@@ -15,5 +15,7 @@
 namespace pgherd {
 
 Async<std::vector<asio::ip::tcp::endpoint>> resolve(std::string host, std::uint16_t port, Instant deadline);
+// "localhost", or a loopback address in digits.
+bool is_loopback(const std::string& host);
 
 }  // namespace pgherd

@@ -42,6 +42,13 @@ class Checks {
         co_return reported_[name] = judge(*news.latest())[name];
     }
 
+    std::vector<std::string> databases_with_unlogged_tables() const {
+        std::vector<std::string> names;
+        for (const care::DatabaseVitals& database : databases_.vitals())
+            if (database.unlogged_tables > 0) names.push_back(database.name);
+        return names;
+    }
+
   private:
     void start(News& news) {
         first_look_ends_ = after(std::chrono::seconds(3));
@@ -97,6 +104,9 @@ class CheckDuty final : public Duty {
                          .trouble = finding.severity == care::Severity::failure,
                          .warning = finding.severity == care::Severity::warning,
                          .hint = finding.hint};
+    }
+    void show(api::DutyReport& shown) const override {
+        if (name_ == "durability") shown.unlogged = checks_->databases_with_unlogged_tables();
     }
 
   private:

@@ -34,6 +34,7 @@ Result<PgbouncerVersion> pgbouncer_version(std::string_view printed) {
                             .zero_is_unlimited = since(24),
                             .kills_clients = since(24),
                             .verifies_host_lists = since(25),
+                            .has_tls13_ciphers = since(25),
                             .tracks_search_path = since(26),
                             .suspends = !since(26)};
 }

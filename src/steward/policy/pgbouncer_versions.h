@@ -25,6 +25,7 @@ struct PgbouncerVersion {
     bool zero_is_unlimited = false;    // A pool of size 0 has no limit; before, it had no room.
     bool kills_clients = false;        // It has KILL_CLIENT.
     bool verifies_host_lists = false;  // verify-full works with more than one host.
+    bool has_tls13_ciphers = false;    // It has client_tls13_ciphers.
     bool tracks_search_path = false;   // It accepts one at login, whatever the server's version.
     bool suspends = true;              // It has SUSPEND.
     bool operator==(const PgbouncerVersion&) const = default;

@@ -36,6 +36,18 @@ std::string address(const std::vector<Endpoint>& servers) {
 
 using Parameters = std::map<std::string, std::string>;
 
+void put_tls_policy(Parameters& parameters, const PgbouncerSpec& spec) {
+    const TlsPolicy& policy = spec.tls_policy;
+    const auto put = [&](const char* name, const std::string& value) {
+        if (!value.empty()) parameters[name] = value;
+    };
+    // Its default is TLS 1.2 and 1.3.
+    if (policy.oldest_minor >= policy.newest_minor)
+        put("client_tls_protocols", fmt::format("tlsv1.{}", policy.oldest_minor));
+    put("client_tls_ciphers", policy.ciphers);
+    if (spec.version.has_tls13_ciphers) put("client_tls13_ciphers", policy.tls13_ciphers);
+}
+
 void put_tls(Parameters& parameters, const PgbouncerSpec& spec) {
     if (!spec.tls.cert_file.empty()) {
         parameters["client_tls_sslmode"] = spec.tls_required ? "require" : "prefer";
@@ -44,6 +56,7 @@ void put_tls(Parameters& parameters, const PgbouncerSpec& spec) {
         // Without one PgBouncer reads all authorities of the system at each RELOAD, which takes it 50 ms.
         parameters["client_tls_ca_file"] =
             spec.server_ca_file.empty() ? spec.tls.cert_file : spec.server_ca_file;
+        put_tls_policy(parameters, spec);
     }
     if (!spec.server_sslmode.empty()) parameters["server_tls_sslmode"] = spec.server_sslmode;
     if (!spec.server_ca_file.empty()) parameters["server_tls_ca_file"] = spec.server_ca_file;

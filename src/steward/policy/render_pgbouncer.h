@@ -10,6 +10,7 @@
 #include "cluster/spec/access.h"
 #include "cluster/spec/care.h"
 #include "cluster/spec/client_rules.h"
+#include "cluster/spec/connection_policy.h"
 #include "lib/base/endpoint.h"
 #include "lib/base/tls_files.h"
 #include "steward/policy/pgbouncer_versions.h"
@@ -46,6 +47,7 @@ struct PgbouncerSpec {
     care::PoolSizes sizes;
     TlsFiles tls;  // offered to clients; cert_file empty = none
     bool tls_required = false;
+    TlsPolicy tls_policy = {};
     std::string server_sslmode;  // as libpq's; empty = none
     std::string server_ca_file;
 };

@@ -222,6 +222,7 @@ PgBouncer::Setup PoolerFiles::setup(const Situation& now, const Endpoint& listen
          .sizes = sizes,
          .tls = files.empty() ? TlsFiles{} : TlsFiles{.cert_file = files[0], .key_file = files[1]},
          .tls_required = now.care.tls.required,
+         .tls_policy = connection_policy(now.config.parameters).tls,
          .server_sslmode = option(options, "sslmode"),
          .server_ca_file = option(options, "sslrootcert")});
     files.insert(files.end(), {hba_file(), users_file()});

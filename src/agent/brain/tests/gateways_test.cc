@@ -43,6 +43,20 @@ TEST_F(GatewaysTest, AreWaitedForUntilTheLastOneIsReady) {
     EXPECT_EQ(patience(), 4s);
 }
 
+TEST_F(GatewaysTest, GetMoreTimeWhileTheyAreReadingIdleSessions) {
+    const auto reads_after = [&](Duration time) {
+        EXPECT_TRUE(gateways_.take({.name = "g1", .reading = true}, "10.0.0.9", now_ + time, memory_));
+        return patience();
+    };
+    begin_wait();
+    EXPECT_EQ(reads_after(1s), 4s);
+    EXPECT_EQ(reads_after(7s), 8s);
+    EXPECT_EQ(reads_after(60s), 19s);
+    now_ += 60s;
+    begin_wait();
+    EXPECT_EQ(patience(), 4s);
+}
+
 TEST_F(GatewaysTest, AreReadyForOneStopOnly) {
     begin_wait();
     report("g1", true);

@@ -81,6 +81,20 @@ TEST_F(RoutesTest, AStopThatNeverHappensHoldsClientsOnlyDuringAnUpgrade) {
     EXPECT_EQ(at(1h).order_for(Port::readers, "b", kReadOnly), Order::leave);
 }
 
+TEST_F(RoutesTest, TheGatewayIsCutOffIfOnlyItCannotReachThePrimary) {
+    const auto cut_off_after = [&](Duration time) {
+        router.update(cluster, wish, Instant() + time, Instant());
+        return router.routes().cut_off;
+    };
+    EXPECT_FALSE(cut_off_after(7s));
+    EXPECT_EQ(router.next_update(), Instant() + 8s);
+    EXPECT_TRUE(cut_off_after(8s));
+    for (api::ClusterMember& member : cluster.members) member.state = "running";
+    EXPECT_FALSE(cut_off_after(20s)) << "logins wait for the failover";
+    cluster.stale = true;
+    EXPECT_TRUE(cut_off_after(20s));
+}
+
 TEST_F(RoutesTest, ReadersLeaveAStandbyThatLagsAndReturnAtHalfTheLimit) {
     const auto order_at_lag = [&](std::int64_t lag) {
         cluster.members[1].positions.replayed.lag = static_cast<std::uint64_t>(lag);

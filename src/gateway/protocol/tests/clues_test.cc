@@ -9,7 +9,7 @@ namespace {
 
 std::string clues_in(std::string_view sql, std::size_t piece_size) {
     Clues clues;
-    SqlScanner scanner(clues, false);
+    SqlScanner scanner(clues, SqlScanner::Text::query);
     for (std::size_t at = 0; at < sql.size(); at += piece_size)
         scanner.scan(sql.substr(at, piece_size), at + piece_size >= sql.size());
     std::string text;
@@ -34,9 +34,12 @@ TEST(Clues, AreFoundInWholeTextsAndInPiecesOfLongOnes) {
 
 TEST(Clues, TellWhichFunctionsWereNotCalled) {
     Clues clues;
-    SqlScanner(clues, false).scan("select util.\"Put\" (1), other from t", true);
-    EXPECT_TRUE(clues.may_have_called("Put"));
+    SqlScanner(clues, SqlScanner::Text::query).scan("select util.\"Put\" (1), other from t", true);
+    EXPECT_TRUE(clues.may_have_called(word_for("util.\"Put\"")));
     EXPECT_FALSE(clues.may_have_called("other"));
+    EXPECT_TRUE(clues.may_have_mentioned("other"));
+    EXPECT_FALSE(clues.may_have_mentioned("another"));
+    for (const char* name : {"größe", "import 2027"}) EXPECT_TRUE(clues.may_have_mentioned(word_for(name)));
 }
 
 TEST(Clues, TooManyNamesCountAsComputed) {

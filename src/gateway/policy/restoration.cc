@@ -1,0 +1,172 @@
+#include "gateway/policy/restoration.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "lib/base/text.h"
+
+namespace pgherd::gateway {
+namespace {
+
+using Setting = SessionState::Setting;
+
+constexpr std::string_view kPositionQuery =
+    "SELECT CASE WHEN pg_catalog.pg_is_in_recovery() THEN pg_catalog.pg_last_wal_replay_lsn() "
+    "ELSE pg_catalog.pg_current_wal_flush_lsn() END >= $1";
+// LOAD needs a superuser, but anybody may have one of the library's functions validated. Objects of initdb's
+// scripts and of extensions have OIDs from 12000 on.
+constexpr std::string_view kLoadLibrary =
+    "SELECT pg_catalog.fmgr_c_validator(oid) FROM pg_catalog.pg_proc "
+    "WHERE oid >= 12000 AND probin IN ($1, '$libdir/' || $1) LIMIT 1";
+// A custom parameter that was only reset reads as empty. It is reset here too, because its library, once
+// loaded, would take an empty string for a value.
+constexpr std::string_view kApplySetting =
+    "SELECT pg_catalog.set_config($1, CASE WHEN $3 OR $2 <> '' OR "
+    "pg_catalog.current_setting($1, true) IS NOT NULL THEN $2 END, false) "
+    "WHERE $3 OR pg_catalog.current_setting($1, true) IS DISTINCT FROM $2";
+constexpr const char* kEncoding = "client_encoding";
+constexpr const char* kNoTimeout = "SET statement_timeout = 0";  // a new backend is slow
+
+Obstacle failure(std::string detail) {
+    return {api::SessionLoss::restore_failed, std::move(detail)};
+}
+
+Obstacle other_value(std::string_view parameter) {
+    return failure(fmt::format("parameter \"{}\" would have another value", parameter));
+}
+
+// SET takes a list of names as it is shown, but would take a string for a single name.
+std::string set_command(const std::string& name, const std::string& value) {
+    const bool is_list = name == "search_path" || name == "temp_tablespaces" || name.ends_with("_libraries");
+    std::string quote = "$v$";
+    while ((value + '$').contains(quote)) quote.insert(1, "v");
+    return fmt::format("SET {} TO {}", quote_identifier(name),
+                       !is_list                           ? quote + value + quote
+                       : value.empty() || value == "\"\"" ? "''"
+                                                          : value);
+}
+
+// What only an administrator may set cannot be carried over. A reload changes the server's values in a direct
+// session too, and logging has no effect on results.
+bool may_differ(const std::string& name, const Setting& before, const Setting& after) {
+    if (before.source == Setting::Source::session) return false;
+    return (before.source == Setting::Source::server && after.source == Setting::Source::server) ||
+           name.starts_with("log_") || name.starts_with("track_");
+}
+
+}  // namespace
+
+void Restoration::set(Batch& batch, const std::string& name, const std::string& value, bool always) const {
+    if (original_.may_call_set_config)
+        batch.command(kApplySetting, {name, value, always ? "t" : "f"});
+    else
+        batch.command(set_command(name, value));
+    batch.end_step();
+}
+
+// A failure shows in the comparison.
+void Restoration::add_settings(Batch& batch) const {
+    const auto add = [&](const std::string& name, const Setting& setting) {
+        const bool always = setting.source == Setting::Source::session || differing_.contains(name);
+        if (always || setting.source == Setting::Source::custom || name == kEncoding)
+            set(batch, name, setting.value, always);
+    };
+    // All other values are in this encoding.
+    if (const auto encoding = original_.settings.find(kEncoding); encoding != original_.settings.end())
+        add(encoding->first, encoding->second);
+    for (const auto& [name, setting] : original_.settings)
+        if (name != kEncoding) add(name, setting);
+    // Last, because the new role may lack the right to change some setting.
+    set(batch, "session_authorization", original_.session_user, false);
+    set(batch, "role", original_.role, false);
+}
+
+void Restoration::restore_timeout(Batch& batch) const {
+    set(batch.command("RESET statement_timeout"), "statement_timeout", original_.statement_timeout, false);
+}
+
+std::optional<Batch> Restoration::next_query() const {
+    if (stage_ == Stage::finished) return std::nullopt;
+    Batch batch;
+    batch.command(kNoTimeout);
+    if (stage_ == Stage::statements) {
+        statements_.append_to(batch.end_step());
+        restore_timeout(batch);
+        return batch.finish();
+    }
+    batch.command(kPositionQuery, {original_.position}).end_step();
+    if (stage_ == Stage::all_settings) batch.command("DISCARD ALL").command(kNoTimeout).end_step();
+    // If this fails, the library's parameters are undefined until it is used.
+    for (const std::string& library : original_.libraries) batch.command(kLoadLibrary, {library}).end_step();
+    add_settings(batch);
+    for (const std::string& channel : original_.channels)
+        batch.command("LISTEN " + quote_identifier(channel));
+    restore_timeout(batch.end_step());
+    query_.append_to(batch);
+    return batch;
+}
+
+void Restoration::take(const Batch& answered) {
+    if (stage_ == Stage::statements) {
+        statements_.take(std::span(answered.steps()).subspan(1));
+    } else {
+        obstacle_ = compare(answered);
+        stage_ =
+            stage_ == Stage::own_settings && !differing_.empty() ? Stage::all_settings : Stage::statements;
+    }
+    const bool is_complete = stage_ == Stage::statements && statements_.finished();
+    if (is_complete && !obstacle_) obstacle_ = compare_statements();
+    if (is_complete || obstacle_) stage_ = Stage::finished;
+}
+
+std::optional<Obstacle> Restoration::compare(const Batch& answered) {
+    const Batch::Step& position = answered.steps().front();
+    if (position.error) return failure(position.error->message);
+    lacks_position_ = position.rows == std::vector<Batch::Row>{{"f"}};
+    if (lacks_position_) return failure("the new server lacks commits that the session may have seen");
+    const auto copy = StateQuery::read(answered);
+    if (!copy) return failure(copy.error().detail.empty() ? "the login has left state" : copy.error().detail);
+
+    // A parameter that only one side has belongs to another version, or to a library that is not loaded.
+    for (const auto& [name, setting] : original_.settings) {
+        const auto found = copy->settings.find(name);
+        const bool exists = found != copy->settings.end();
+        const bool is_own = setting.source >= Setting::Source::session;
+        if (exists ? found->second.value == setting.value : !is_own) continue;
+        if (stage_ == Stage::own_settings)
+            differing_.insert(name);
+        else if (!exists || !may_differ(name, setting, found->second))
+            return other_value(name);
+    }
+    if (stage_ == Stage::own_settings && !differing_.empty()) return std::nullopt;
+    // A custom parameter cannot be undefined again.
+    for (const auto& [name, setting] : copy->settings)
+        if (setting.source == Setting::Source::custom && !original_.settings.contains(name))
+            return other_value(name);
+    if (copy->statement_timeout != original_.statement_timeout) return other_value("statement_timeout");
+    if (copy->session_user != original_.session_user || copy->role != original_.role)
+        return other_value("role");
+    if (copy->channels != original_.channels) return failure("it cannot listen there");
+    has_lost_unlogged_tables_ =
+        !original_.unlogged_epoch.empty() && copy->unlogged_epoch != original_.unlogged_epoch;
+    return std::nullopt;
+}
+
+std::optional<Obstacle> Restoration::compare_statements() {
+    missing_statements_ = original_.missing_statements;
+    for (const Statement& statement : statements_.failed()) {
+        if (statement.from_sql) return unrestorable(statement);
+        missing_statements_.insert(statement.name);
+    }
+    std::map<std::string_view, const Statement*> originals;
+    for (const Statement& statement : original_.statements) originals[statement.name] = &statement;
+    for (const Statement& copy : statements_.valid()) {
+        const Statement& statement = *originals.at(copy.name);
+        if (copy.parameter_types != statement.parameter_types || copy.result_types != statement.result_types)
+            return unrestorable(statement);
+    }
+    return std::nullopt;
+}
+
+}  // namespace pgherd::gateway

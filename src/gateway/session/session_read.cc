@@ -1,0 +1,88 @@
+// How the state of an idle session is read back from its server.
+#include "gateway/session/session.h"
+
+namespace pgherd::gateway {
+namespace {
+
+using api::SessionLoss;
+
+constexpr Duration kReadBackTime = std::chrono::seconds(10);
+
+}  // namespace
+
+Session::Movable<void> Session::ask(Batch& batch) {
+    const Outcome<void> answered = co_await backend_->run(batch);
+    std::string news;
+    relay_.report(batch.parameters(), news);
+    relay_.from_server(batch.notifications(), news);
+    client_.send(news);
+    if (answered) co_return std::expected<void, Obstacle>();
+    backend_is_usable_ = false;
+    co_return std::unexpected(Obstacle{SessionLoss::unreadable_state, answered.error().message});
+}
+
+Session::Movable<std::shared_ptr<SharedCode>> Session::stored_code() {
+    std::shared_ptr<SharedCode>& slot =
+        surroundings_
+            .stored_code[{backend_->server().member, applicant_.startup.database, applicant_.startup.user}];
+    if (!slot) slot = std::make_shared<SharedCode>();
+    const std::shared_ptr<SharedCode> shared = slot;
+    // An older copy may lack a function that this session has called.
+    const Instant needed = boottime_now();
+    const auto is_current = [&] { return shared->code && shared->as_of >= needed; };
+    while (!is_current() && shared->being_read) co_await shared->finished.wait(Instant::max());
+    if (is_current()) co_return shared;
+
+    shared->being_read = true;
+    const Instant begun = boottime_now();
+    waker_->set_deadline(after(kReadBackTime));
+    StoredCode code;
+    std::expected<void, Obstacle> read;
+    for (std::optional<Batch> batch; read && (batch = code.next_query());) {
+        read = co_await ask(*batch);
+        if (read) read = code.take(*batch);
+    }
+    // A failure may be this session's own, such as a short lock_timeout. The next one tries again.
+    if (read) {
+        shared->code = std::move(code);
+        shared->as_of = begun;
+    }
+    shared->being_read = false;
+    shared->finished.notify();
+    PGHERD_CO_CHECK(read);
+    co_return shared;
+}
+
+Session::Movable<Session::Luggage> Session::read_back() {
+    // Reading the stored code is slow, so a retry first checks with the old copy that the obstacle is gone.
+    if (attempts_.code) PGHERD_CO_CHECK(co_await read_back(attempts_.code));
+    PGHERD_CO_TRY(attempts_.code, co_await stored_code());
+    co_return co_await read_back(attempts_.code);
+}
+
+Session::Movable<Session::Luggage> Session::read_back(std::shared_ptr<SharedCode> shared) {
+    const StoredCode& code = *shared->code;
+    if (auto obstacle = code.obstacle_for(relay_.clues())) co_return std::unexpected(*obstacle);
+    Luggage luggage{.state = {},
+                    .query = StateQuery(code, relay_.clues()),
+                    .unlogged_use = code.unlogged_use(relay_.clues()),
+                    .unlogged_words = code.unlogged_words()};
+    Turns::Turn turn(surroundings_.turns, waker_);
+    co_await turn.wait();
+    waker_->set_deadline(after(order_ == Order::abandon ? Duration() : kReadBackTime));
+    Batch first;
+    luggage.query.append_to(first);
+    PGHERD_CO_CHECK(co_await ask(first));
+    PGHERD_CO_TRY(luggage.state, StateQuery::read(first));
+    StatementTrials descriptions = begin_descriptions(luggage.state, relay_.unnamed());
+    while (!descriptions.finished()) {
+        Batch batch;
+        descriptions.append_to(batch);
+        PGHERD_CO_CHECK(co_await ask(batch));
+        descriptions.take(batch.steps());
+    }
+    if (auto obstacle = take_descriptions(luggage.state, descriptions)) co_return std::unexpected(*obstacle);
+    co_return luggage;
+}
+
+}  // namespace pgherd::gateway
