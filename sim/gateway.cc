@@ -52,6 +52,9 @@ void SimGateway::follow_snapshot() {
         const api::ClusterMember* listed = snapshot_.find(name);
         const bool stops = snapshot_.handing_over == name || (listed != nullptr && listed->stopping);
         Recipient& recipient = recipients_[static_cast<std::size_t>(member)];
+        if (const bool announced = listed != nullptr && listed->preparing;
+            std::exchange(recipient.prepares, announced) != announced)
+            prepare(member, announced);
         if (std::exchange(recipient.stops, stops) == stops) continue;
         ++recipient.changes;
         recipient.ready = false;
@@ -60,6 +63,19 @@ void SimGateway::follow_snapshot() {
         else
             after(dice_.about(milliseconds(1)), [this, member] { report(member); });
     }
+}
+
+void SimGateway::prepare(int member, bool announced) {
+    Recipient& recipient = recipients_[static_cast<std::size_t>(member)];
+    recipient.prepared = false;
+    after(dice_.about(milliseconds(1)), [this, member] { report(member); });
+    if (!announced) return;
+    const auto work =
+        dice_.chance(0.8) ? dice_.about(milliseconds(20)) : dice_.between(seconds(1), seconds(6));
+    after(work, [this, member, &recipient] {
+        recipient.prepared = recipient.prepares;
+        report(member);
+    });
 }
 
 void SimGateway::drain(int member) {
@@ -90,10 +106,11 @@ void SimGateway::report(int member) {
     HttpRequest request;
     request.method = "PUT";
     request.path = "/gateway";
-    request.body =
-        write_json(api::GatewayReport{.name = fmt::format("g{}", member_ + 1),
-                                      .port = 7432,
-                                      .ready = recipients_[static_cast<std::size_t>(member)].ready});
+    const Recipient& recipient = recipients_[static_cast<std::size_t>(member)];
+    request.body = write_json(api::GatewayReport{.name = fmt::format("g{}", member_ + 1),
+                                                 .port = 7432,
+                                                 .ready = recipient.ready,
+                                                 .prepared = recipient.prepared});
     request.peer_address = host_of(member_);
     static_cast<void>(rest_(member, std::move(request), [](const HttpResponse&) {}));
 }

@@ -24,10 +24,13 @@ class SimGateway {
     struct Recipient {
         bool stops = false;
         bool ready = false;
+        bool prepares = false;
+        bool prepared = false;
         std::uint64_t changes = 0;  // of `stops`
     };
 
     void follow_snapshot();
+    void prepare(int member, bool announced);
     void drain(int member);
     void report(int member);
     void report_to_all();

@@ -228,7 +228,7 @@ def test_a_session_that_cannot_move_reads_the_stored_code_only_once(herd, sessio
 
     with meanwhile(work):
         patient_switchover(herd)
-    assert log.read_text().count("pg_catalog.pg_get_ruledef(oid)") == 1
+    assert log.read_text().count("execute pgherd gateway: SELECT * FROM (SELECT 'function'") == 1
 
 
 def test_altered_defaults_do_not_reach_a_moved_session(herd, sessions):

@@ -202,4 +202,5 @@ def test_each_answer_is_the_same_or_the_session_ends():
 
 def may_be_ended(seed):
     """A statement on the unqualified table becomes invalid when the search path changes."""
-    return re.search(r"public\.stag|advisory_lock|temp table|with hold|setseed|put\(|nextval|'made'|together|from t where", str(script(seed)[1]))
+    hazards = r"public\.stag|advisory_lock|temp table|with hold|setseed|put\(|nextval|'made'|together|from t where"
+    return re.search(hazards, str(script(seed)[1]))

@@ -1,12 +1,14 @@
 """A moved session is the same as before, or is ended; and none is ended without need."""
 import contextlib
+import signal
 import subprocess
+import time
 
 import pytest
 
-from herdtest import paths, wire
+from herdtest import paths, processes, wire
 from herdtest.gateways import PASSWORD, cluster
-from herdtest.waiting import wait_for
+from herdtest.waiting import meanwhile, wait_for
 
 CONNECTIONS = 60
 
@@ -121,12 +123,25 @@ def test_a_session_moves_in_a_hardened_database_and_in_another_encoding(herd, se
 
 
 def test_idle_sessions_move_however_short_the_drain(herd, sessions):
-    clients = [sessions() for _ in range(40)]
-    herd.configure(pgherd__gateway__drain="1ms")
-    try:
+    def thaw(_):
+        """As on an overloaded server, they take two seconds in all."""
+        wait_for("the gateway's first query", unread, every=0.02)
+        for pid in backends:
+            time.sleep(0.1)
+            processes.send(pid, signal.SIGCONT)
+
+    def unread():
+        sockets = subprocess.check_output(["ss", "-Ht", f"sport = :{herd.port(leader, 'port')}"], text=True).splitlines()
+        return any(int(line.split()[1]) > 500 for line in sockets)
+
+    leader, clients = herd.wait_for_voters(), [sessions() for _ in range(20)]
+    herd.configure(pgherd__gateway__drain="100ms")
+    backends = [int(client.value("select pg_backend_pid()")) for client in clients]
+    for pid in backends:
+        processes.send(pid, signal.SIGSTOP)
+    with meanwhile(thaw):
         herd.switchover()
-    finally:
-        herd.configure(pgherd__gateway__drain="3s")
+    herd.configure(pgherd__gateway__drain="3s")
     assert [client.value("select 1") for client in clients] == ["1"] * len(clients)
 
 

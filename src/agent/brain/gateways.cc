@@ -20,6 +20,10 @@ std::optional<Instant> current_wait(const ha::Memory& memory) {
     return memory.poolers_done ? std::nullopt : memory.poolers_asked;
 }
 
+std::optional<Instant> current_preparation(const ha::Memory& memory) {
+    return memory.preparation ? std::optional(memory.preparation->since) : std::nullopt;
+}
+
 std::string address_of(const Gateways::Entry& entry) {
     return to_string(Endpoint{entry.host, entry.report.port});
 }
@@ -42,11 +46,13 @@ Status Gateways::take(api::GatewayReport report, std::string host, Instant now, 
     Entry& entry = entries_[report.name];
     if (report.ready != entry.report.ready)
         entry.ready_for = report.ready ? current_wait(memory) : std::nullopt;
+    if (report.prepared != entry.report.prepared)
+        entry.prepared_for = report.prepared == true ? current_preparation(memory) : std::nullopt;
     const std::string before = address_of(entry);
     entry.report = std::move(report);
     entry.host = std::move(host);
     entry.heard = now;
-    if (entry.report.reading) entry.reading_at = now;
+    if (entry.report.busy) entry.busy_at = now;
     if (const std::string address = address_of(entry);
         address != before && std::exchange(entry.former_address, before) == address)
         entry.alternated = now;
@@ -59,14 +65,29 @@ void Gateways::forget_silent(Instant now) {
         if (entry.alternated && now - *entry.alternated > kLongestSilence) entry.alternated.reset();
 }
 
+Duration Gateways::patience_for(const Entry& entry, std::optional<Instant> since) const {
+    const Duration busy = since ? entry.busy_at - *since : Duration();
+    return std::clamp(busy, drain_, drain_ + api::kGatewayOvertime) + kGatewayRoundTrip;
+}
+
+// One that has been silent throughout the preparation is gone, and would only prolong the others' pause.
 Duration Gateways::patience(const ha::Memory& memory) const {
     const auto wait = current_wait(memory);
     Duration longest{};
     for (const auto& [name, entry] : entries_) {
-        if (wait && entry.ready_for == wait) continue;
-        const Duration reading = wait ? entry.reading_at - *wait : Duration();
-        longest = std::max(
-            longest, std::clamp(reading, drain_, drain_ + api::kLongestGatewayReading) + kGatewayRoundTrip);
+        const bool gone = entry.report.prepared && entry.heard < current_preparation(memory);
+        if (!wait || (entry.ready_for != wait && !gone))
+            longest = std::max(longest, patience_for(entry, wait));
+    }
+    return longest;
+}
+
+Duration Gateways::preparation_patience(const ha::Memory& memory) const {
+    const auto since = current_preparation(memory);
+    Duration longest{};
+    for (const auto& [name, entry] : entries_) {
+        if (entry.report.prepared && (!since || entry.prepared_for != since))
+            longest = std::max(longest, patience_for(entry, since));
     }
     return longest;
 }

@@ -2,7 +2,8 @@
 //
 // `ready` counts for one wait only: the one during which the gateway's report changed from not ready to
 // ready. A gateway that has missed the end of the previous stop therefore delays the next one, but is never
-// taken to be ready for it. Nothing here is stored: gateways repeat their reports.
+// taken to be ready for it. The same holds for `prepared`. Nothing here is stored: gateways repeat their
+// reports.
 #pragma once
 
 #include <map>
@@ -29,7 +30,8 @@ class Gateways {
     struct Entry : api::ListedGateway {
         Instant heard;
         std::optional<Instant> ready_for;  // the wait that began then
-        Instant reading_at;                // when it last reported that
+        std::optional<Instant> prepared_for;
+        Instant busy_at;  // when it last reported that
         // A gateway may move, but reports that alternate between two addresses come from two gateways.
         std::string former_address;
         std::optional<Instant> alternated;
@@ -43,6 +45,7 @@ class Gateways {
 
     // See Observation::gateway_patience.
     Duration patience(const ha::Memory& memory) const;
+    Duration preparation_patience(const ha::Memory& memory) const;
     std::vector<api::GatewayPeer> peers_of(const std::string& name) const;
     const std::map<std::string, Entry>& entries() const { return entries_; }
     bool enabled() const { return enabled_; }
@@ -53,6 +56,8 @@ class Gateways {
     std::string warnings() const;
 
   private:
+    Duration patience_for(const Entry& entry, std::optional<Instant> since) const;
+
     std::map<std::string, Entry> entries_;
     bool enabled_ = false;
     Duration drain_{};

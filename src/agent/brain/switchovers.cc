@@ -25,6 +25,10 @@ std::string_view kind_of(const FailoverRequest& request) {
 std::string_view kind_in_capitals(const FailoverRequest& request) {
     return request.leader.empty() ? "Failover" : "Switchover";
 }
+Duration patience_of(const AgentState& state) {
+    return 2 * std::max<Duration>(10s, state.seen.config.loop_wait);
+}
+
 }  // namespace
 
 Switchovers::Switchovers(const AgentState& state, StoreMirror& mirror, Clock& clock)
@@ -33,6 +37,9 @@ Switchovers::Switchovers(const AgentState& state, StoreMirror& mirror, Clock& cl
 void Switchovers::step() {
     early_.remove_if([this](Early& early) { return begin(early); });
     for (auto it = waiting_.begin(); it != waiting_.end();) {
+        // The time that the gateways take to prepare does not count.
+        if (const auto& preparation = state_.decision.memory.preparation)
+            it->until = std::max(it->until, preparation->last_wait + patience_of(state_));
         auto answer = outcome(*it);
         if (answer) it->answer(std::move(*answer));
         it = answer ? waiting_.erase(it) : std::next(it);
@@ -122,8 +129,7 @@ void Switchovers::write(FailoverRequest request, Answer answer) {
     if (mirror_.writing(key)) return answer({503, "another request is being written"});
     auto view = mirror_.view();
     MemberName old_leader = view->leader ? view->leader->name : MemberName();
-    auto patience = 2 * std::max<Duration>(10s, state_.seen.config.loop_wait);
-    waiting_.push_back({request, old_leader, clock_.now() + patience, false, std::move(answer)});
+    waiting_.push_back({request, old_leader, clock_.now() + patience_of(state_), false, std::move(answer)});
     auto entry = std::prev(waiting_.end());
     mirror_.write(
         {key, Always{}, write_failover(request), {}}, kWriteLimit, [this, entry](Result<Revision> result) {
@@ -172,8 +178,7 @@ std::optional<CommandAnswer> Switchovers::outcome(const Waiting& waiting) const 
     if (clock_.now() >= waiting.until)
         return CommandAnswer{503,
                              fmt::format("{} status unknown after {}; check the member list",
-                                         kind_in_capitals(waiting.request),
-                                         to_text(2 * std::max<Duration>(10s, state_.seen.config.loop_wait))),
+                                         kind_in_capitals(waiting.request), to_text(patience_of(state_))),
                              Reason::attempt_failed};
     return std::nullopt;
 }

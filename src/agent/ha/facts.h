@@ -75,6 +75,7 @@ struct RequestFacts {
     std::string clear_why;
     bool answered = false;               // the candidates were asked after the request was seen
     bool possible = false;               // one of them could take over
+    MemberName likely_successor;         // the best of those
     std::vector<std::string> obstacles;  // why not, for each candidate
     bool may_become_possible = false;    // a candidate lacks WAL or does not answer, but the request is new
     std::optional<MemberName> candidate_lives;  // nobody leads: the wanted member is there, wait for it
@@ -291,6 +292,9 @@ struct Facts {
     bool standby_waits = false;         // the same for a standby and its gateways
     bool gateways_are_awaited = false;  // one of them is not ready, and still has time
     Instant patience_ends;
+    // Before that, gateways get time to prepare while clients are served.
+    bool gateways_prepare = false;
+    Instant preparation_ends;
     bool checkpoint_first = false;  // before the poolers are asked, and PostgreSQL is stopped
 
     // --- by the latest answers of the others, for an unplanned end of this primary

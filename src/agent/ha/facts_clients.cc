@@ -1,7 +1,8 @@
 // Whether an orderly stop of PostgreSQL still has to wait for poolers and gateways.
 //
 // Both hear of the stop through this member's record in the store, and answer over the REST API. Each kind
-// has its own time limit, counted from the same moment. A standby waits only for gateways.
+// has its own time limit, counted from the same moment. A standby waits only for gateways. Before a
+// switchover or a restart, the gateways also get time to prepare.
 #include <algorithm>
 
 #include "agent/ha/facts.h"
@@ -18,6 +19,7 @@ void forget_finished_wait(Facts& f, bool switchover_due) {
     const bool primary_stops = switchover_due || f.upgrade.holds || f.site.leaves;
     if (!primary_stops) m.checkpoint_made.reset();
     if (asked.to_reinitialize || (primary_stops && !f.standby)) return;
+    m.preparation.reset();
     m.poolers_asked.reset();
     m.poolers_done.reset();
 }
@@ -51,6 +53,9 @@ void derive_clients(Facts& f) {
     f.wait_for_poolers = waits && f.primary && f.lock_held;
     f.standby_waits = waits && standby_can_wait(f);
     f.gateways_are_awaited = f.now < m.poolers_asked.value_or(f.now) + f.seen.gateway_patience;
+    f.preparation_ends = (m.preparation ? m.preparation->since : f.now) + f.seen.preparation_patience;
+    f.gateways_prepare =
+        f.now < f.preparation_ends && !m.poolers_asked && f.seen.store_ok && f.primary && f.lock_held;
     f.checkpoint_first = f.seen.pg.primary() && f.lock_held && f.seen.store_ok && !m.poolers_asked &&
                          !m.checkpoint_made && (f.wait_for_poolers || (due && !request->leader.empty()));
 }

@@ -200,6 +200,7 @@ void note_request(Facts& f) {
     if (m.request_for == revision) return;
     m.request_for = revision;
     m.request_since.reset();
+    m.preparation.reset();
     m.checkpoint_made.reset();
     m.poolers_asked.reset();
     m.poolers_done.reset();

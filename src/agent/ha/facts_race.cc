@@ -67,6 +67,12 @@ bool has_damage(const Facts& f, const MemberName& name) {
     return member && is_damaged(member->tags);
 }
 
+// The gateways have prepared their sessions on it.
+bool is_expected(const Facts& f, const MemberName& name) {
+    return std::ranges::any_of(f.view.members,
+                               [&](const auto& entry) { return entry.second.successor == name; });
+}
+
 // In a switchover a standby that is slightly behind is about to receive the rest of the former primary's WAL.
 bool is_sound_successor(const Facts& f, const MemberName& name, const PeerAnswer& answer) {
     const auto& request = f.view.failover;
@@ -77,22 +83,23 @@ bool is_sound_successor(const Facts& f, const MemberName& name, const PeerAnswer
 }
 
 // Whether a member with as much WAL is the better leader. Patroni compares priorities alone, and must not
-// wait for this member while this one waits for it. So slots, replay and damage count for a moment only.
+// wait for this member while this one waits for it. So all else counts for a moment only.
 bool is_better_placed(const Facts& f, const MemberName& name, const PeerAnswer& answer) {
     const PostgresState& pg = f.seen.pg;
     const bool early = is_early(f);
     const bool held_here = pg.replay_paused || (pg.replay_held && pg.replay_held != ReplayObstacle::delay);
     // A sound member is not worth waiting for if it could not be promoted at once.
     const bool damage_counts = early && !held_here && !answer.replay_held;
-    const auto rank = [&](bool room, bool lacks_slots, bool backlog, bool damaged, int priority, bool held) {
-        return std::tuple(room, !(early && lacks_slots), !(early && backlog), !(damage_counts && damaged),
-                          priority, !(early && held));
+    const auto rank = [&](const MemberName& member, bool room, bool lacks_slots, bool backlog, int priority,
+                          bool held) {
+        return std::tuple(room, !(early && lacks_slots), !(early && backlog),
+                          !(damage_counts && has_damage(f, member)), priority, !(early && held),
+                          early && is_expected(f, member));
     };
-    return rank(has_room(answer, kLeastRoom), answer.lacks_slots,
-                has_backlog(answer.replayed, answer.position.lsn), has_damage(f, name), answer.priority,
-                answer.replay_held) > rank(!f.memory.disk_full, f.seen.would_lose_slots,
-                                           has_backlog(pg.replayed, pg.position), has_damage(f, f.self()),
-                                           f.seen.self.priority, held_here);
+    return rank(name, has_room(answer, kLeastRoom), answer.lacks_slots,
+                has_backlog(answer.replayed, answer.position.lsn), answer.priority, answer.replay_held) >
+           rank(f.self(), !f.memory.disk_full, f.seen.would_lose_slots, has_backlog(pg.replayed, pg.position),
+                f.seen.self.priority, held_here);
 }
 
 void choose_others(Facts& f) {

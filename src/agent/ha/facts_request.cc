@@ -16,7 +16,8 @@ void judge_schedule(Facts& f) {
     const auto& at = request.wanted->scheduled_at;
     request.due = is_due(*request.wanted, f.seen.config, f.seen.wall);
     Duration grace = std::max<Duration>(3 * f.seen.config.loop_wait / 2, 5s);
-    const bool begun = f.memory.handing_over_to || f.memory.poolers_asked || f.memory.checkpoint_made;
+    const bool begun = f.memory.handing_over_to || f.memory.poolers_asked || f.memory.checkpoint_made ||
+                       f.memory.preparation;
     request.too_late = at && f.seen.wall - *at > grace && !begun;
 }
 
@@ -71,8 +72,12 @@ void judge_candidates(Facts& f) {
     const FailoverRequest& wanted = *request.wanted;
     const PeerRound& round = f.seen.peers;
     bool forced = wanted.leader.empty() && !wanted.candidate.empty();
-    // What was known before the checkpoint, or the wait for the poolers, may have changed meanwhile.
-    const auto since = std::max({f.memory.request_since, f.memory.checkpoint_made, f.memory.poolers_done});
+    // What was known before the checkpoint, or a wait for gateways and poolers, may have changed meanwhile.
+    const auto prepared =
+        f.memory.preparation ? std::optional(f.memory.preparation->last_wait) : std::nullopt;
+    const auto since =
+        std::max({f.memory.request_since, prepared, f.memory.checkpoint_made, f.memory.poolers_done});
+    int best_priority = 0;
     const bool has_time = since && f.now < *since + kCatchUp && !f.memory.poolers_asked && !f.standby_cluster;
     request.answered = round.complete && since && round_is_fresh(f, *since);
     for (const auto& [name, answer] : round.answers) {
@@ -85,6 +90,8 @@ void judge_candidates(Facts& f) {
             request.possible = true;
         else if (!obstacle.empty())
             request.obstacles.push_back(fmt::format("{} cannot take over because {}", name.text(), obstacle));
+        if (obstacle.empty() && answer.priority > best_priority)
+            request.likely_successor = name, best_priority = answer.priority;
         // Members answer with what they saw up to a second ago, and a new standby has to fetch its first WAL.
         // One that is busy may be too late with its answer once.
         const bool may_be_slow = !answer.reachable && f.view.member(name);

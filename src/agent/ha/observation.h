@@ -282,6 +282,7 @@ struct Observation {
     Duration pooler_patience{};              // how long they get for it; 0: nobody looks after any
     std::set<MemberName> poolers_that_hold;  // whose have said that they do
     Duration gateway_patience{};             // the same for gateways; 0: all are ready, or there is none
+    Duration preparation_patience{};         // how long they get to prepare beforehand; 0 likewise
 
     // --- what is asked of this member
     Asked asked;
@@ -326,6 +327,13 @@ struct WalMemory {
 
     bool trusted() const { return adoption == Adoption::none || adoption == Adoption::accepted; }
     bool operator==(const WalMemory&) const = default;
+};
+
+struct Preparation {
+    Instant since;
+    Instant last_wait;
+    MemberName successor = {};
+    bool operator==(const Preparation&) const = default;
 };
 
 struct SiteMemory {
@@ -397,7 +405,8 @@ struct Memory {
     std::optional<Instant> finished_seen;  // the finished operation that is counted above already
     Revision request_for;                  // the request (`failover`) that the next field is about
     std::optional<Instant> request_since;
-    std::optional<Instant> checkpoint_made;  // for the stop that is planned
+    std::optional<Preparation> preparation;  // for the stop that is planned
+    std::optional<Instant> checkpoint_made;  // likewise
     std::optional<Instant> poolers_asked;    // since when a stop waits for poolers and gateways …
     std::optional<Instant> poolers_done;     // … and when that was over
     bool led_until_the_end = false;          // had the lock when this agent gave up its lease

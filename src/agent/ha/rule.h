@@ -106,6 +106,14 @@ inline void make_checkpoint(const Facts& f, Decision& d) {
     act(d, Checkpoint{.before_stop = true});
 }
 
+// Announces the stop to the gateways, whose clients go on meanwhile.
+inline void let_gateways_prepare(const Facts& f, Decision& d) {
+    keep_lock(f, d);
+    if (!d.memory.preparation) d.memory.preparation = {f.now, f.now, f.request.likely_successor};
+    d.memory.preparation->last_wait = f.now;
+    wake_at(d, f.preparation_ends);
+}
+
 // Asks poolers and gateways to hold their clients (the agent tells them), and waits for them.
 inline void wait_for_poolers(const Facts& f, Decision& d) {
     keep_lock(f, d);

@@ -215,6 +215,12 @@ constexpr Rule kUser[] = {
                                "Cannot restart PostgreSQL: it is down, and the agent is recovering it.");
      }},
 
+    {"gateways-prepare-restart",
+     "A restart of the primary was requested. While clients are still served, the gateways read their "
+     "sessions back and wait for slow transactions.",
+     "Waiting for gateways", false,
+     [](const Facts& f) { return f.seen.asked.to_restart && f.gateways_prepare; }, let_gateways_prepare},
+
     {"checkpoint-before-restart",
      "A restart of the primary was requested. PostgreSQL runs a checkpoint while still serving clients, so "
      "that it shuts down quickly afterwards.",

@@ -115,6 +115,17 @@ constexpr Rule kLeader[] = {
          if (left > Duration::zero()) wake_at(d, f.now + left);
      }},
 
+    {"gateways-prepare-switchover",
+     "A switchover is due, and another member can take over. While clients are still served, the gateways "
+     "copy "
+     "their sessions to the likely successor and wait for slow transactions.",
+     "Waiting for gateways", false,
+     [](const Facts& f) {
+         return request(f) && f.gateways_prepare &&
+                (f.memory.preparation || (f.request.answered && f.request.possible));
+     },
+     let_gateways_prepare},
+
     {"checkpoint-before-switchover",
      "A switchover is due, and another member can take over. PostgreSQL runs a checkpoint while still "
      "serving clients, so that it shuts down quickly afterwards.",

@@ -5,9 +5,11 @@
 #include "agent/health/risky_steps.h"
 #include "cli/ctl/operations.h"
 #include "cli/ctl/verb.h"
+#include "cluster/api/gateway_report.h"
 #include "cluster/api/operation.h"
 #include "cluster/model/apply_delay.h"
 #include "cluster/patroni/records.h"
+#include "cluster/spec/cluster_document.h"
 #include "lib/base/text.h"
 #include "lib/json/json.h"
 
@@ -114,10 +116,15 @@ std::string request_body(const SwitchoverOptions& options, const std::optional<W
     return to_text(body);
 }
 
-// The member answers when the switchover is over. It gives up after two loops, or 20 s if that is more.
+// The member answers when the switchover is over. It gives up after two loops, or 20 s if that is more,
+// counted from when the gateways have prepared.
 Duration patience(const ClusterView& view) {
     Duration loop_wait = view.config ? view.config->loop_wait : Duration(std::chrono::seconds(10));
-    return 2 * std::max<Duration>(loop_wait, std::chrono::seconds(10)) + std::chrono::seconds(10);
+    const GatewayWish gateway =
+        view.config ? read_care(view.config->document).value_or(Care()).gateway : GatewayWish();
+    const Duration preparation = gateway.enabled ? gateway.drain + api::kGatewayOvertime : Duration();
+    return 2 * std::max<Duration>(loop_wait, std::chrono::seconds(10)) + std::chrono::seconds(10) +
+           preparation;
 }
 
 // No member answers. The request goes into the store, where the leader finds it, or the candidate if there is

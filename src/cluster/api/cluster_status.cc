@@ -48,6 +48,8 @@ ClusterMember list(const ClusterView& view, const DynamicConfig& config, const M
         .tags = member.tags,
         .tls = member.tls,
         .stopping = member.stopping,
+        .preparing = member.preparing,
+        .successor = member.successor.text(),
         .positions = {.received = {member.receive_lsn, listing.receive_lag},
                       .replayed = {member.replay_lsn, listing.replay_lag},
                       .furthest = {member.xlog_location, listing.lag}}};
@@ -95,6 +97,8 @@ void fields(Codec& codec, ClusterMember& member) {
     codec.field("ailment", member.ailment);
     codec.field("turns_clients_away", member.turns_clients_away);
     codec.field("stopping", member.stopping);
+    codec.field("preparing", member.preparing);
+    codec.field("successor", member.successor);
     if (!member.leads()) fields(codec, member.positions);
 }
 

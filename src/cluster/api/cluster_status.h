@@ -40,8 +40,10 @@ struct ClusterMember {
     std::optional<bool> tls;
     std::string ailment;
     bool turns_clients_away = false;
-    bool stopping = false;  // a standby that is about to stop in order
-    Positions positions;    // of a member that does not lead
+    bool stopping = false;   // a standby that is about to stop in order
+    bool preparing = false;  // a primary whose gateways prepare for its stop
+    std::string successor;   // that it expects
+    Positions positions;     // of a member that does not lead
 
     bool leads() const { return role == ListedRole::leader || role == ListedRole::standby_leader; }
     bool synchronous() const {

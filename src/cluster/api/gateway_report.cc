@@ -60,7 +60,8 @@ void fields(Codec& codec, GatewayReport& report) {
     codec.always("name", report.name);
     codec.always("port", report.port);
     codec.field("ready", report.ready);
-    codec.field("reading", report.reading);
+    codec.field("prepared", report.prepared);
+    codec.field("busy", report.busy);
     codec.field("leaving", report.leaving);
     codec.field("listens", report.listens);
     codec.field("trouble", report.trouble);

@@ -18,8 +18,8 @@
 namespace pgherd::api {
 
 inline constexpr std::chrono::seconds kGatewayReportInterval{15};
-// How much longer than `drain` a stop waits for a gateway that keeps reporting `reading`.
-inline constexpr std::chrono::seconds kLongestGatewayReading{15};
+// How much longer than `drain` a stop, or its preparation, waits for a gateway that keeps reporting `busy`.
+inline constexpr std::chrono::seconds kGatewayOvertime{15};
 
 // Why a gateway ended a session instead of moving it.
 enum class SessionLoss : std::uint8_t {
@@ -62,8 +62,11 @@ struct GatewayReport {
     std::uint16_t port = 0;  // for the primary; other gateways forward cancel requests there
     // The gateway knows that the recipient is about to stop, and has no session left to wait for.
     bool ready = false;
-    // It is not ready although `drain` is over, because it is still reading back idle sessions.
-    bool reading = false;
+    // It knows that the recipient is preparing a stop, and could hold all sessions at once. Absent: it is of
+    // a release that does not prepare.
+    std::optional<bool> prepared;
+    // It is working towards one of the two, and says so several times a second.
+    bool busy = false;
     // The last report to this recipient, which forgets the gateway.
     bool leaving = false;
     bool listens = false;  // some session has run LISTEN

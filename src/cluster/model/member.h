@@ -110,6 +110,10 @@ struct Member {
     bool handing_over = false;
     // pgherd's own key: a standby is about to stop its PostgreSQL. Gateways move their sessions away.
     bool stopping = false;
+    // pgherd's own keys: the leader will stop its PostgreSQL once the gateways have prepared for that, and
+    // expects this member to take over.
+    bool preparing = false;
+    MemberName successor;
     // pgherd's own key: a process of its primary has crashed in the last minutes, and the cluster has failed
     // over for such a crash.
     bool crashed_lately = false;

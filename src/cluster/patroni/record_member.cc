@@ -201,6 +201,11 @@ Result<Member> parse_member(const MemberName& name, std::string_view value) {
     fields.flag("failsafe_votes", member.failsafe_votes);
     fields.flag("handing_over", member.handing_over);
     fields.flag("stopping", member.stopping);
+    fields.flag("preparing", member.preparing);
+    fields.take("successor", [&](const Json& name) {
+        if (name.is_string()) member.successor = MemberName(std::string(name.get_string()));
+        return name.is_string();
+    });
     fields.flag("crashed_lately", member.crashed_lately);
     fields.take("tls", [&](const Json& flag) {
         if (flag.is_bool()) member.tls = flag.get_bool();
@@ -270,6 +275,8 @@ std::string write_member(const Member& member) {
     if (member.failsafe_votes) object["failsafe_votes"] = true;
     if (member.handing_over) object["handing_over"] = true;
     if (member.stopping) object["stopping"] = true;
+    if (member.preparing) object["preparing"] = true;
+    if (!member.successor.empty()) object["successor"] = member.successor.text();
     if (member.crashed_lately) object["crashed_lately"] = true;
     if (member.tls) object["tls"] = *member.tls;
     if (member.leaves_former_leaders) object["leaves_former_leaders"] = true;

@@ -77,9 +77,12 @@ void Gateway::read_configuration() {
 void Gateway::update_routes() {
     // Attempts from before it served do not count.
     const bool same_primary = primary_ && watch_.cluster().lock_holder == primary_->member;
+    const Census census = board_.census();
+    const auto unprepared = census.unprepared.find(watch_.cluster().lock_holder.value_or(""));
     router_.update(watch_.cluster(), view_.wish, boottime_now(),
-                   same_primary ? std::max(directory_.unreachable_since(primary_->member), primary_since_)
-                                : Instant::max());
+                   {same_primary ? std::max(directory_.unreachable_since(primary_->member), primary_since_)
+                                 : Instant::max(),
+                    {unprepared == census.unprepared.end() ? 0 : unprepared->second, census.slow}});
     const Routes before = std::exchange(view_.routes, router_.routes());
     const Routes& routes = view_.routes;
     if (before.leader && routes.stopping.contains(before.leader->member)) stopped_in_order_ = true;
@@ -87,7 +90,7 @@ void Gateway::update_routes() {
     if (primary != primary_) {
         primary_ = primary;
         primary_since_ = boottime_now();
-        view_.open = false;
+        view_.promoted = view_.open = false;
         ++epoch_;
         census_changed_.notify();
         if (primary) tasks_.spawn(reopen(epoch_));
@@ -132,17 +135,22 @@ void Gateway::publish() {
 asio::awaitable<void> Gateway::reopen(std::uint64_t epoch) {
     const auto is_current = [this, epoch] { return epoch == epoch_; };
     if (!is_current()) co_return;
-    Reopening reopening{directory_, board_, census_changed_, *primary_, {}, is_current};
+    Reopening reopening{directory_, board_,    census_changed_, *primary_, view_.routes.standby_cluster,
+                        {},         is_current};
     if (stopped_in_order_)
         std::ranges::copy_if(peers_, std::back_inserter(reopening.peers), &api::GatewayPeer::listens);
-    if (!co_await wait_until_open(std::move(reopening))) co_return;
+    if (!co_await wait_until_promoted(reopening)) co_return;
+    view_.promoted = true;
+    publish();
+    if (!co_await wait_until_open(reopening)) co_return;
     stopped_in_order_ = false;
     view_.open = true;
     publish();
-    const std::string from = std::exchange(former_primary_, primary_->member);
+    const std::string from = std::exchange(former_primary_, primary_->member), at = to_iso(wall_now());
+    if (!co_await wait_until_moved(std::move(reopening))) co_return;
     const api::SessionCounts sessions = board_.take_recent_moves();
     if (!from.empty() && (from != primary_->member || sessions != api::SessionCounts{}))
-        move_ = {to_iso(wall_now()), from, primary_->member, sessions};
+        move_ = {at, from, primary_->member, sessions};
     log_.info("routes", fmt::format("routing to {}; {} sessions moved", primary_->member, sessions.moved));
     report();
 }

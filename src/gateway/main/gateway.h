@@ -41,8 +41,7 @@ class Gateway {
     // --- gateway_reports.cc
     void census_changed();
     void report();
-    enum class Wait : std::uint8_t { none, draining, reading };
-    Wait wait_for(const Census& census);
+    bool awaits_sessions(const Census& census);
     void answered(const std::string& api_url, Result<api::GatewayAnswer> answer);
     std::string trouble();
     void tick();
@@ -82,7 +81,7 @@ class Gateway {
     std::vector<std::unique_ptr<StreamAcceptor>> acceptors_;
     std::vector<std::unique_ptr<SessionThread>> threads_;
     std::size_t next_thread_ = 0;
-    Timer routes_timer_, reading_timer_, tick_timer_, peers_timer_, exit_timer_;
+    Timer routes_timer_, busy_timer_, tick_timer_, peers_timer_, exit_timer_;
     Tasks tasks_{loop_.context()};
 };
 

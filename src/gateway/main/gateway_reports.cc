@@ -11,7 +11,7 @@ namespace {
 
 constexpr Duration kAskForPeers = std::chrono::milliseconds(100);  // anybody can announce a peer
 constexpr Duration kNoProgress = std::chrono::seconds(1);
-constexpr Duration kWhileReading = std::chrono::milliseconds(200);
+constexpr Duration kWhileBusy = std::chrono::milliseconds(200);
 constexpr Duration kTroubleCounts = std::chrono::seconds(10);
 
 }  // namespace
@@ -27,6 +27,7 @@ void Gateway::census_changed() {
                 report();
                 peers_timer_.reset();
             });
+        if (view_.routes.preparing || !view_.routes.stopping.empty()) return update_routes();
         report();
     });
 }
@@ -41,7 +42,7 @@ std::string Gateway::trouble() {
 
 // `drain` limits transactions. Idle sessions are waited for as long as reading them back makes progress. An
 // upgrade stops all members at once, and only the leader waits, so all stopping members count.
-Gateway::Wait Gateway::wait_for(const Census& census) {
+bool Gateway::awaits_sessions(const Census& census) {
     int awaited = 0;
     bool drained = true;
     for (const auto& [member, count] : census.awaited) {
@@ -50,14 +51,7 @@ Gateway::Wait Gateway::wait_for(const Census& census) {
         drained = drained && router_.has_drained(member);
     }
     if (std::exchange(awaited_, awaited) != awaited) progress_at_ = boottime_now();
-    if (awaited == 0 || (drained && boottime_now() >= progress_at_ + kNoProgress)) return Wait::none;
-    if (drained && !reading_timer_)
-        reading_timer_ = loop_.clock().call_at(after(kWhileReading), [this] {
-            const Timer fired = std::move(reading_timer_);
-            reporter_.repeat();
-            report();
-        });
-    return drained ? Wait::reading : Wait::draining;
+    return awaited > 0 && (!drained || boottime_now() < progress_at_ + kNoProgress);
 }
 
 void Gateway::report() {
@@ -73,15 +67,24 @@ void Gateway::report() {
     common.waiting = static_cast<std::uint64_t>(census.waiting);
     common.move = move_;
     for (const auto& [member, count] : census.sessions) informed_.insert(member);
-    const Wait wait = wait_for(census);
+    const bool awaits = awaits_sessions(census);
+    if ((awaits || (routes.preparing && !router_.is_prepared())) && !busy_timer_)
+        busy_timer_ = loop_.clock().call_at(after(kWhileBusy), [this] {
+            const Timer fired = std::move(busy_timer_);
+            reporter_.repeat();
+            report();
+        });
     const bool finished = view_.closing && census.clients == 0;
     Reporter::Reports reports;
     for (const api::ClusterMember& member : watch_.cluster().members) {
         if (finished || member.api_url.empty() || !(member.leads() || informed_.contains(member.name)))
             continue;
         api::GatewayReport& report = reports[member.api_url] = common;
-        report.ready = routes.stopping.contains(member.name) && wait == Wait::none;
-        report.reading = routes.stopping.contains(member.name) && wait == Wait::reading;
+        const bool stops = routes.stopping.contains(member.name),
+                   prepares = routes.preparing && member.leads();
+        report.ready = stops && !awaits;
+        report.prepared = prepares && router_.is_prepared();
+        report.busy = (stops && awaits) || (prepares && !router_.is_prepared());
     }
     reporter_.update(reports);
     if (finished && reporter_.finished()) loop_.stop();

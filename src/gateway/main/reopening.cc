@@ -12,11 +12,13 @@ using namespace std::chrono_literals;
 
 constexpr Duration kOwnListeners = 10s;  // a listener that is later than this is ended
 constexpr Duration kOwnLogin = 15s;      // in a new cluster, a steward has to create it first
+constexpr Duration kPromotion = 5s;      // after this, the sessions find out by themselves
+constexpr Duration kAllSessions = 60s;
 constexpr Duration kNextSession = 3s;
 // Concurrent logins share the processors, so each one delays the first to finish.
 constexpr Duration kPerConcurrentLogin = 20ms;
 constexpr Duration kPeerListeners = 5s;
-constexpr Duration kLookAtPeers = 5ms;
+constexpr Duration kLookAgain = 5ms;
 constexpr Duration kSuspectPeer = 100ms;
 constexpr Duration kPeerAnswer = 500ms;
 
@@ -57,29 +59,45 @@ asio::awaitable<void> wait_for_peers(const Reopening& reopening, OwnSession& ses
                 if (!co_await is_running(peer)) break;
                 check_at = after(kSuspectPeer);
             }
-            co_await pause_for(kLookAtPeers);
+            co_await pause_for(kLookAgain);
         }
     }
 }
 
 }  // namespace
 
-asio::awaitable<bool> wait_until_open(Reopening reopening) {
+asio::awaitable<bool> wait_until_promoted(Reopening reopening) {
     if (!co_await reach_primary(reopening)) co_return false;
+    const std::shared_ptr<OwnSession> session = reopening.directory.session_on(reopening.primary);
+    const Instant patience = after(kPromotion);
+    while (reopening.is_current() && !reopening.standby_cluster && boottime_now() < patience) {
+        const auto recovers = co_await session->query("SELECT WHERE pg_is_in_recovery()");
+        if (!recovers || recovers->rows.empty()) break;
+        co_await pause_for(kLookAgain);
+    }
+    co_return reopening.is_current();
+}
+
+asio::awaitable<bool> wait_until_open(Reopening reopening) {
     const Instant began = boottime_now();
     const std::shared_ptr<OwnSession> session = reopening.directory.session_on(reopening.primary);
     co_await wait_for_none(reopening, &Census::parked_listeners, began + kOwnListeners);
     if (!reopening.is_current()) co_return false;
     if (co_await session->show_ready()) co_await wait_for_peers(reopening, *session);
-    // Running sessions would starve the remaining logins. So all sessions are held until none is parked, or
-    // until the number of parked ones has stopped falling.
+    // Running sessions would starve the remaining logins. So all sessions are held until those with a request
+    // are back, or until their number has stopped falling.
     Instant deadline;
     for (int fewest = INT_MAX; reopening.is_current(); co_await reopening.census_changed.wait(deadline)) {
-        const int parked = reopening.board.census().parked;
+        const int parked = reopening.board.census().urgent;
         if (parked < fewest) deadline = after(kNextSession + parked * kPerConcurrentLogin);
         fewest = std::min(fewest, parked);
         if (parked == 0 || boottime_now() >= deadline) break;
     }
+    co_return reopening.is_current();
+}
+
+asio::awaitable<bool> wait_until_moved(Reopening reopening) {
+    co_await wait_for_none(reopening, &Census::parked, after(kAllSessions));
     co_return reopening.is_current();
 }
 

@@ -18,11 +18,15 @@ struct Reopening {
     const Board& board;
     Notifier& census_changed;
     Server primary;
+    bool standby_cluster;
     std::vector<api::GatewayPeer> peers;  // that had listeners when the former primary stopped in order
     std::function<bool()> is_current;     // false once the routes have changed again
 };
 
-// Gives false if it is not current any more.
+// The three steps, in this order. Each gives false if it is not current any more.
+asio::awaitable<bool> wait_until_promoted(Reopening reopening);
 asio::awaitable<bool> wait_until_open(Reopening reopening);
+// Idle sessions move after the others have gone on.
+asio::awaitable<bool> wait_until_moved(Reopening reopening);
 
 }  // namespace pgherd::gateway

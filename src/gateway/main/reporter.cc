@@ -8,8 +8,8 @@ namespace {
 constexpr Duration kReportAnswer = std::chrono::seconds(2);
 
 auto urgent_part(const api::GatewayReport& report) {
-    return std::tie(report.ready, report.leaving, report.listens, report.trouble, report.warning,
-                    report.move);
+    return std::tie(report.ready, report.prepared, report.leaving, report.listens, report.trouble,
+                    report.warning, report.move);
 }
 
 }  // namespace

@@ -1,6 +1,8 @@
 #include "gateway/policy/restoration.h"
 
-#include <algorithm>
+#include <map>
+#include <tuple>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -57,6 +59,55 @@ bool may_differ(const std::string& name, const Setting& before, const Setting& a
 
 }  // namespace
 
+void Restoration::begin(const SessionState& original, const StateQuery& query, Goal goal) {
+    const auto settings_of = [](const SessionState& state) {
+        return std::tie(state.settings, state.statement_timeout, state.session_user, state.role,
+                        state.libraries);
+    };
+    has_settings_ = has_settings_ && !obstacle_ && statements_.failed().empty() &&
+                    settings_of(original) == settings_of(original_);
+    if (!has_settings_) original_.statements.clear(), differing_.clear();
+    std::map<std::string_view, const Statement*> present;
+    for (const Statement& statement : original_.statements) present[statement.name] = &statement;
+    std::vector<Statement> added;
+    for (const Statement& statement : original.statements)
+        if (const auto found = present.find(statement.name);
+            found != present.end() && *found->second == statement)
+            present.erase(found);
+        else
+            added.push_back(statement);
+    outdated_statements_.clear();
+    for (const auto& [name, statement] : present) outdated_statements_.emplace_back(name);
+    statements_ = {std::move(added), StatementTrials::Action::prepare};
+    original_ = original;
+    query_ = query;
+    goal_ = goal;
+    obstacle_.reset();
+    missing_statements_ = original_.missing_statements;
+    advance_to(Stage::position);
+}
+
+bool Restoration::is_needed(Stage stage) const {
+    switch (stage) {
+        case Stage::position: return goal_ == Goal::takeover;
+        case Stage::own_settings:
+        case Stage::all_settings: return !has_settings_;
+        case Stage::statements: return !statements_.finished() || !outdated_statements_.empty();
+        case Stage::channels: return goal_ == Goal::takeover && !original_.channels.empty();
+        case Stage::finished: break;
+    }
+    return true;
+}
+
+void Restoration::advance_to(Stage stage) {
+    for (stage_ = obstacle_ ? Stage::finished : stage; !is_needed(stage_);)
+        stage_ = static_cast<Stage>(std::to_underlying(stage_) + 1);
+}
+
+bool Restoration::has_lost_unlogged_tables() const {
+    return !original_.unlogged_epoch.empty() && unlogged_epoch_ != original_.unlogged_epoch;
+}
+
 void Restoration::set(Batch& batch, const std::string& name, const std::string& value, bool always) const {
     if (original_.may_call_set_config)
         batch.command(kApplySetting, {name, value, always ? "t" : "f"});
@@ -87,44 +138,57 @@ void Restoration::restore_timeout(Batch& batch) const {
 }
 
 std::optional<Batch> Restoration::next_query() const {
-    if (stage_ == Stage::finished) return std::nullopt;
     Batch batch;
-    batch.command(kNoTimeout);
-    if (stage_ == Stage::statements) {
-        statements_.append_to(batch.end_step());
-        restore_timeout(batch);
-        return batch.finish();
+    switch (stage_) {
+        case Stage::position:
+            return batch.begin({"statement_timeout = 0"}).query(kPositionQuery, {original_.position});
+        case Stage::own_settings:
+        case Stage::all_settings:
+            if (is_used_) batch.close("").command("DISCARD ALL").end_step();
+            batch.command(kNoTimeout).end_step();
+            // If this fails, the library's parameters are undefined until it is used.
+            for (const std::string& library : original_.libraries)
+                batch.command(kLoadLibrary, {library}).end_step();
+            add_settings(batch);
+            restore_timeout(batch);
+            query_.append_to(batch);
+            return batch;
+        case Stage::statements:
+            for (const std::string& name : outdated_statements_) batch.close(name);
+            batch.command(kNoTimeout).end_step();
+            if (!statements_.finished()) statements_.append_to(batch);
+            restore_timeout(batch);
+            return batch.finish();
+        case Stage::channels:
+            for (const std::string& channel : original_.channels)
+                batch.command("LISTEN " + quote_identifier(channel));
+            return batch.finish();
+        case Stage::finished: break;
     }
-    batch.command(kPositionQuery, {original_.position}).end_step();
-    if (stage_ == Stage::all_settings) batch.command("DISCARD ALL").command(kNoTimeout).end_step();
-    // If this fails, the library's parameters are undefined until it is used.
-    for (const std::string& library : original_.libraries) batch.command(kLoadLibrary, {library}).end_step();
-    add_settings(batch);
-    for (const std::string& channel : original_.channels)
-        batch.command("LISTEN " + quote_identifier(channel));
-    restore_timeout(batch.end_step());
-    query_.append_to(batch);
-    return batch;
+    return std::nullopt;
 }
 
 void Restoration::take(const Batch& answered) {
-    if (stage_ == Stage::statements) {
-        statements_.take(std::span(answered.steps()).subspan(1));
-    } else {
-        obstacle_ = compare(answered);
-        stage_ =
-            stage_ == Stage::own_settings && !differing_.empty() ? Stage::all_settings : Stage::statements;
-    }
-    const bool is_complete = stage_ == Stage::statements && statements_.finished();
-    if (is_complete && !obstacle_) obstacle_ = compare_statements();
-    if (is_complete || obstacle_) stage_ = Stage::finished;
+    obstacle_ = check(answered);
+    advance_to(stage_ == Stage::statements ? stage_ : static_cast<Stage>(std::to_underlying(stage_) + 1));
 }
 
-std::optional<Obstacle> Restoration::compare(const Batch& answered) {
-    const Batch::Step& position = answered.steps().front();
-    if (position.error) return failure(position.error->message);
-    lacks_position_ = position.rows == std::vector<Batch::Row>{{"f"}};
+std::optional<Obstacle> Restoration::check(const Batch& answered) {
+    if (stage_ == Stage::own_settings || stage_ == Stage::all_settings) return compare_settings(answered);
+    if (stage_ == Stage::statements) {
+        outdated_statements_.clear();
+        if (!statements_.finished()) statements_.take(std::span(answered.steps()).subspan(1));
+        return statements_.finished() ? compare_statements() : std::nullopt;
+    }
+    const Batch::Step& step = answered.steps().front();
+    if (step.error) return failure(step.error->message);
+    lacks_position_ = step.rows == std::vector<Batch::Row>{{"f"}};
     if (lacks_position_) return failure("the new server lacks commits that the session may have seen");
+    return std::nullopt;
+}
+
+std::optional<Obstacle> Restoration::compare_settings(const Batch& answered) {
+    is_used_ = true;
     const auto copy = StateQuery::read(answered);
     if (!copy) return failure(copy.error().detail.empty() ? "the login has left state" : copy.error().detail);
 
@@ -147,14 +211,12 @@ std::optional<Obstacle> Restoration::compare(const Batch& answered) {
     if (copy->statement_timeout != original_.statement_timeout) return other_value("statement_timeout");
     if (copy->session_user != original_.session_user || copy->role != original_.role)
         return other_value("role");
-    if (copy->channels != original_.channels) return failure("it cannot listen there");
-    has_lost_unlogged_tables_ =
-        !original_.unlogged_epoch.empty() && copy->unlogged_epoch != original_.unlogged_epoch;
+    unlogged_epoch_ = copy->unlogged_epoch;
+    has_settings_ = true;
     return std::nullopt;
 }
 
 std::optional<Obstacle> Restoration::compare_statements() {
-    missing_statements_ = original_.missing_statements;
     for (const Statement& statement : statements_.failed()) {
         if (statement.from_sql) return unrestorable(statement);
         missing_statements_.insert(statement.name);

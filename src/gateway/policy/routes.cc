@@ -9,7 +9,7 @@ namespace pgherd::gateway {
 namespace {
 
 // A stop that is still announced this long after `drain` is taken to have failed, unless it is an upgrade.
-constexpr Duration kLongestStop = api::kLongestGatewayReading + std::chrono::seconds(15);
+constexpr Duration kLongestStop = api::kGatewayOvertime + std::chrono::seconds(15);
 // By then, the standbys of a primary that is lost have stopped streaming.
 constexpr Duration kCutOff = std::chrono::seconds(8);
 
@@ -34,13 +34,14 @@ Order Routes::order_for(Port port, const std::string& member, bool read_only) co
     if (port == Port::primary && leader && leader->member != member && !may_finish) return Order::abandon;
     if (stopping.contains(member)) return Order::leave;
     const std::vector<Server> better = targets(port);
-    return better.empty() || has_member(better, member) ? Order::stay : Order::rebalance;
+    if (!better.empty() && !has_member(better, member)) return Order::rebalance;
+    return preparing && leader && leader->member == member ? Order::prepare : Order::stay;
 }
 
 void Router::update(const api::ClusterSnapshot& cluster, const GatewayWish& wish, Instant now,
-                    Instant unreachable_since) {
+                    const Experience& experience) {
     const std::vector<Server> former_standbys = std::exchange(routes_, {}).standbys;
-    find_stopping(cluster, wish, now);
+    find_stopping(cluster, wish, now, experience.activity);
     const auto site = read_site_state(cluster.config);
     routes_.replica_site = site && !site->is_primary();
     std::optional<Server> waiting_leader;  // it may wait long for the other site, and serves readers
@@ -65,7 +66,12 @@ void Router::update(const api::ClusterSnapshot& cluster, const GatewayWish& wish
     }
     if (routes_.standbys.empty() && waiting_leader && !routes_.stopping.contains(waiting_leader->member))
         routes_.standbys.push_back(*waiting_leader);
-    judge_reach(cluster, now, unreachable_since);
+    const api::ClusterMember* leader = cluster.leader();
+    const api::ClusterMember* successor = leader ? cluster.find(leader->successor) : nullptr;
+    if (successor && routes_.preparing) routes_.successor = server_of(*successor);
+    // Its readers would have to leave afterwards, and the spare sessions need their connections.
+    if (successor && routes_.standbys.size() > 1) std::erase(routes_.standbys, server_of(*successor));
+    judge_reach(cluster, now, experience.unreachable_since);
 }
 
 // A standby that streams shows that the leader is alive. A gateway that hears no agent keeps seeing one.
@@ -79,15 +85,27 @@ void Router::judge_reach(const api::ClusterSnapshot& cluster, Instant now, Insta
         });
 }
 
-void Router::find_stopping(const api::ClusterSnapshot& cluster, const GatewayWish& wish, Instant now) {
+void Router::find_stopping(const api::ClusterSnapshot& cluster, const GatewayWish& wish, Instant now,
+                           const Activity& activity) {
     const bool all_stop = cluster.upgrading && (cluster.handing_over || !cluster.primary);
     std::set<std::string> announced;
     if (cluster.handing_over) announced.insert(*cluster.handing_over);
     for (const api::ClusterMember& member : cluster.members)
         if (member.stopping || all_stop) announced.insert(member.name);
+    using Phase = QuietMoment::Phase;
+    const api::ClusterMember* leader = cluster.leader();
+    const bool is_prepared_for = leader && leader->preparing;
+    const bool leader_stops =
+        leader && cluster.handing_over == leader->name && cluster.primary == leader->name;
+    quiet_.update(leader_stops      ? Phase::stopping
+                  : is_prepared_for ? Phase::preparing
+                                    : Phase::none,
+                  activity, wish.drain, now);
+    if (quiet_.is_released()) announced.erase(leader->name);
+    routes_.preparing = quiet_.is_released() || (is_prepared_for && !leader_stops);
     std::erase_if(announced_, [&](const auto& entry) { return !announced.contains(entry.first); });
     drained_.clear();
-    next_update_ = Instant::max();
+    next_update_ = quiet_.next_update();
     for (const std::string& member : announced) {
         const Instant drained = announced_.try_emplace(member, now).first->second + wish.drain;
         const Instant overdue = all_stop ? Instant::max() : drained + kLongestStop;

@@ -11,6 +11,7 @@
 
 #include "cluster/api/events.h"
 #include "cluster/spec/care.h"
+#include "gateway/policy/quiet.h"
 #include "lib/base/endpoint.h"
 
 namespace pgherd::gateway {
@@ -28,6 +29,7 @@ struct Server {
 enum class Order : std::uint8_t {
     stay,
     rebalance,  // move if that is possible, and stay otherwise
+    prepare,    // go on, but get ready to leave
     leave,      // the server is about to stop
     abandon,    // it is not the primary any more, and may never answer again
 };
@@ -41,6 +43,8 @@ struct Routes {
     std::vector<Server> standbys;  // that are fit for readers
     std::set<std::string> members;
     std::set<std::string> stopping;
+    bool preparing = false;           // the leader is going to stop …
+    std::optional<Server> successor;  // … and expects this member to take over
 
     bool has_primary() const { return leader && leader_serves && !stopping.contains(leader->member); }
     // Empty while sessions must wait.
@@ -52,23 +56,30 @@ struct Routes {
 
 class Router {
   public:
-    // `unreachable_since`: when this gateway's attempts to reach the leader's server began to fail.
+    // What this gateway knows of the leader's server at first hand.
+    struct Experience {
+        Instant unreachable_since;  // when the attempts to reach it began to fail
+        Activity activity;
+    };
     void update(const api::ClusterSnapshot& cluster, const GatewayWish& wish, Instant now,
-                Instant unreachable_since = Instant::max());
+                const Experience& experience = {Instant::max(), {}});
 
     const Routes& routes() const { return routes_; }
     // Whether transactions on this stopping member have had their time.
     bool has_drained(const std::string& member) const { return drained_.contains(member); }
+    bool is_prepared() const { return quiet_.is_prepared(); }
     // When update() must be called again, even without news.
     Instant next_update() const { return next_update_; }
 
   private:
-    void find_stopping(const api::ClusterSnapshot& cluster, const GatewayWish& wish, Instant now);
+    void find_stopping(const api::ClusterSnapshot& cluster, const GatewayWish& wish, Instant now,
+                       const Activity& activity);
     void judge_reach(const api::ClusterSnapshot& cluster, Instant now, Instant unreachable_since);
 
     Routes routes_;
-    std::map<std::string, Instant> announced_;  // when each member's stop was first seen
+    std::map<std::string, Instant> announced_;  // since when each member's sessions have been held
     std::set<std::string> drained_;
+    QuietMoment quiet_;
     Instant next_update_ = Instant::max();
 };
 

@@ -86,13 +86,16 @@ std::expected<SessionState, Obstacle> StateQuery::read(const Batch& answered) {
     return state;
 }
 
-StatementTrials begin_descriptions(SessionState& state, const UnnamedStatement& unnamed) {
+StatementTrials begin_descriptions(SessionState& state, const UnnamedStatement& unnamed,
+                                   std::vector<std::string> settings) {
     if (unnamed.state == UnnamedStatement::State::known) state.statements.push_back({"", unnamed.text});
     if (unnamed.state == UnnamedStatement::State::unknown) state.missing_statements.insert("");
-    return {std::exchange(state.statements, {}), StatementTrials::Action::describe};
+    return {std::exchange(state.statements, {}), StatementTrials::Action::describe, std::move(settings)};
 }
 
 std::optional<Obstacle> take_descriptions(SessionState& state, const StatementTrials& finished) {
+    if (finished.has_timed_out())
+        return Obstacle{SessionLoss::unreadable_state, "a table of a prepared statement is locked"};
     for (const Statement& statement : finished.failed()) {
         if (statement.from_sql) return unrestorable(statement);
         state.missing_statements.insert(statement.name);

@@ -28,6 +28,7 @@ struct SessionState {
         };
         std::string value;
         Source source = Source::server;
+        bool operator==(const Setting&) const = default;
     };
 
     std::map<std::string, Setting> settings;
@@ -48,6 +49,7 @@ struct SessionState {
 // The first round trip, which is repeated on the new server.
 class StateQuery {
   public:
+    StateQuery() = default;
     StateQuery(const StoredCode& code, const Clues& session);
 
     void append_to(Batch& batch) const;
@@ -61,7 +63,8 @@ class StateQuery {
 // The second round trip finds the types of the statements, as the client knows them. It fails for one whose
 // table is gone or has other columns by now. Prepared again, the latter would return rows that the client
 // decodes by the old description.
-StatementTrials begin_descriptions(SessionState& state, const UnnamedStatement& unnamed);
+StatementTrials begin_descriptions(SessionState& state, const UnnamedStatement& unnamed,
+                                   std::vector<std::string> settings);
 std::optional<Obstacle> take_descriptions(SessionState& state, const StatementTrials& finished);
 
 }  // namespace pgherd::gateway

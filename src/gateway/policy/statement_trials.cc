@@ -38,7 +38,8 @@ void StatementTrials::take(std::span<const Batch::Step> steps) {
         knows_contexts_ = true;
         for (const Batch::Row& row : steps.front().rows) {
             if (row.size() != 2) continue;
-            Context& context = *contexts_.insert(contexts_.begin(), Context{"search_path = " + row[0]});
+            Context& context = *contexts_.insert(contexts_.begin(), settings_);
+            context.push_back("search_path = " + row[0]);
             if (!row[1].empty()) context.push_back("ROLE " + row[1]);
         }
         return;
@@ -46,6 +47,7 @@ void StatementTrials::take(std::span<const Batch::Step> steps) {
     for (Statement& statement : std::exchange(failed_, {})) {
         const Batch::Step& step = steps.front();
         steps = steps.subspan(2);
+        if (step.error && step.error->sqlstate == errcode::kLockNotAvailable) timed_out_ = true;
         if (!step.error)
             statement.parameter_types = step.parameter_types, statement.result_types = step.result_types;
         (step.error ? failed_ : valid_).push_back(std::move(statement));

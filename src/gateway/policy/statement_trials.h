@@ -20,16 +20,21 @@ struct Statement {
     bool from_sql = false;  // made by PREPARE
     TypeList parameter_types = {};
     TypeList result_types = {};
+    bool operator==(const Statement&) const = default;
 };
 Obstacle unrestorable(const Statement& statement);
 
 class StatementTrials {
   public:
     enum class Action : std::uint8_t { describe, prepare };
-    StatementTrials(std::vector<Statement> statements, Action action)
-        : failed_(std::move(statements)), action_(action) {}
+    // `settings`: for Batch::begin().
+    StatementTrials(std::vector<Statement> statements, Action action, std::vector<std::string> settings = {})
+        : failed_(std::move(statements)),
+          action_(action),
+          settings_(std::move(settings)),
+          contexts_{settings_} {}
 
-    bool finished() const { return failed_.empty() || (contexts_.empty() && knows_contexts_); }
+    bool finished() const { return failed_.empty() || timed_out_ || (contexts_.empty() && knows_contexts_); }
     void append_to(Batch& batch) const;
     // The steps that append_to() has added come first.
     void take(std::span<const Batch::Step> steps);
@@ -37,6 +42,8 @@ class StatementTrials {
     // With the types that the server has described.
     const std::vector<Statement>& valid() const { return valid_; }
     const std::vector<Statement>& failed() const { return failed_; }
+    // Some trial has timed out, so a failure does not mean that the statement is invalid.
+    bool has_timed_out() const { return timed_out_; }
 
   private:
     using Context = std::vector<std::string>;  // for Batch::begin()
@@ -44,8 +51,10 @@ class StatementTrials {
     std::vector<Statement> failed_;
     std::vector<Statement> valid_;
     Action action_;
-    std::vector<Context> contexts_{Context()};  // those that are left, the next one last
+    Context settings_;
+    std::vector<Context> contexts_;  // those that are left, the next one last
     bool knows_contexts_ = false;
+    bool timed_out_ = false;
 };
 
 }  // namespace pgherd::gateway

@@ -48,12 +48,6 @@ UNION ALL SELECT DISTINCT CASE WHEN classid = 1255 THEN 'caller' WHEN relation I
 UNION ALL SELECT 'relation', inhparent::pg_catalog.regclass::pg_catalog.text, inhrelid::pg_catalog.regclass::pg_catalog.text
  FROM pg_catalog.pg_inherits)";
 
-// The timeout is shorter than kReadBackTime in session_read.cc, after which the gateway closes the
-// connection. The code may contain characters that the client's encoding lacks.
-Batch catalog_query(const std::string& sql) {
-    return Batch().begin({"statement_timeout = '8s'", "client_encoding = SQL_ASCII", "jit = off"}).query(sql);
-}
-
 struct User {
     std::string name;  // empty for an operator, a cast and the like
     bool is_function = false;
@@ -82,11 +76,14 @@ std::string mention(std::string_view kind, std::string name) {
 
 }  // namespace
 
-std::optional<Batch> StoredCode::next_query() const {
+// The timeout is shorter than kReadBackTime in session_read.cc, after which the gateway closes the
+// connection. The code may contain characters that the client's encoding lacks.
+std::optional<Batch> StoredCode::next_query(std::vector<std::string> settings) const {
+    if (stage_ == Stage::complete) return std::nullopt;
     const std::string_view functions = may_read_pg_proc_ ? kFunctions : kFunctionsWithoutPgProc;
-    if (stage_ == Stage::suspects) return catalog_query(fmt::format(kSuspectsQuery, functions));
-    if (stage_ == Stage::uses) return catalog_query(fmt::format(kUsesQuery, functions));
-    return std::nullopt;
+    settings.insert(settings.end(), {"statement_timeout = '8s'", "client_encoding = SQL_ASCII", "jit = off"});
+    return Batch().begin(settings).query(stage_ == Stage::suspects ? fmt::format(kSuspectsQuery, functions)
+                                                                   : fmt::format(kUsesQuery, functions));
 }
 
 std::expected<void, Obstacle> StoredCode::take(const Batch& answered) {

@@ -18,8 +18,8 @@ namespace pgherd::gateway {
 
 class StoredCode {
   public:
-    // It is read in up to three round trips. Nothing = it is complete.
-    std::optional<Batch> next_query() const;
+    // It is read in up to three round trips. Nothing = it is complete. `settings`: for Batch::begin().
+    std::optional<Batch> next_query(std::vector<std::string> settings = {}) const;
     std::expected<void, Obstacle> take(const Batch& answered);
 
     // For a session whose own SQL had these clues.

@@ -83,6 +83,7 @@ Pending<void> Backend::run(Batch& batch) {
         PGHERD_CO_TRY(const Message message, co_await link_->read_message(kLongestOwnAnswer));
         PGHERD_CO_CHECK(batch.take(message));
     }
+    for (const auto& [name, value] : batch.parameters()) parameters_[name] = value;
     co_return Outcome<void>();
 }
 

@@ -44,7 +44,7 @@ class Backend {
     const Server& server() const { return server_; }
     std::uint32_t process() const { return Fields(key_).int32(); }
     const std::string& key() const { return key_; }
-    // What the server has said during the login.
+    // What the server has said during the login and in run().
     const Parameters& parameters() const { return parameters_; }
     std::string take_notices() { return std::exchange(notices_, {}); }
 

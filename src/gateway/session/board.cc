@@ -21,10 +21,13 @@ void Board::add(const Presence& presence, int sign) {
     census_.clients += sign * presence.client;
     census_.waiting += sign * presence.waiting;
     census_.parked += sign * presence.parked;
+    census_.urgent += sign * (presence.parked && presence.urgent);
+    census_.slow += sign * presence.slow;
     census_.listeners += sign * presence.listens;
     census_.parked_listeners += sign * (presence.parked && presence.listens);
     if (!presence.member.empty()) add_to(census_.sessions, presence.member, sign);
     if (presence.awaited) add_to(census_.awaited, presence.member, sign);
+    if (presence.awaited && !presence.prepared) add_to(census_.unprepared, presence.member, sign);
 }
 
 bool Board::change(const Presence& from, const Presence& to) {

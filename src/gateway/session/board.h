@@ -26,7 +26,10 @@ struct Presence {
     bool awaited = false;  // that member should not stop yet
     bool waiting = false;  // for a server
     bool parked = false;   // its state has been read, and is to be restored on the primary
+    bool urgent = false;   // … before the others go on
     bool listens = false;
+    bool prepared = false;  // for the stop of its member, as far as it can be
+    bool slow = false;      // see Activity
     bool operator==(const Presence&) const = default;
 };
 
@@ -35,10 +38,13 @@ struct Census {
     int clients = 0;
     int waiting = 0;
     int parked = 0;
+    int urgent = 0;
+    int slow = 0;
     int listeners = 0;
     int parked_listeners = 0;
     std::map<std::string, int> sessions;  // by member; no entry is zero
     std::map<std::string, int> awaited;
+    std::map<std::string, int> unprepared;
 };
 
 class Board {

@@ -31,7 +31,7 @@ asio::awaitable<void> Session::run() {
 void Session::reconsider() {
     const auto wanted = [&](const Server& server) {
         const Routes& routes = view().routes;
-        return std::ranges::count(routes.targets(port_), server) > 0 &&
+        return (std::ranges::count(routes.targets(port_), server) > 0 || server == routes.successor) &&
                !(routes.cut_off && server == routes.leader);
     };
     client_.set_keepalives(view().policy.keepalives);
@@ -61,13 +61,31 @@ void Session::update_order() {
     if (view().open) gated_ = false;
     if (order != order_ && order != Order::abandon) {
         ordered_at_ = boottime_now();
+        if (order_ == Order::stay) idle_since_ = ordered_at_;
         attempts_ = {};
+        if (!moving_) turn_.reset();
     }
     if (order == Order::abandon && order_ != order)
         attempts_.obstacle = order_ == Order::rebalance && listed ? obstacle_to_move() : loss_of_server();
     order_ = order;
-    if (order == Order::stay && !moving_) present(&Presence::awaited, true);
-    relay_.hold(gated_ || (order != Order::stay && !(order == Order::rebalance && attempts_.given_up)));
+    if (!moving_ && order == Order::stay) forget_move();
+    if (!moving_ && order != Order::leave && order != Order::abandon) {
+        Presence presence = presence_;
+        presence.awaited = true;
+        presence.slow = presence.slow && order == Order::prepare;
+        if (order != Order::prepare) presence.prepared = routes.preparing;
+        present(presence);
+    }
+    relay_.hold(gated_ || (order != Order::stay && !(order < Order::leave && attempts_.given_up)));
+}
+
+void Session::forget_move() {
+    drop_spare();
+    code_.reset();
+    luggage_.reset();
+    read_round_.reset();
+    is_blocked_ = false;
+    busy_since_ = Instant::max();
 }
 
 asio::awaitable<Session::End> Session::serve() {
@@ -184,6 +202,8 @@ void Session::deliver_cancel() {
 asio::awaitable<void> Session::finish(End end) {
     surroundings_.board.remove_key(key_);
     take_seat({});
+    turn_.reset();
+    forget_move();
     if (const auto* obstacle = std::get_if<Obstacle>(&end)) {
         surroundings_.board.count_move(port_, obstacle->loss);
         Notice notice = notice_of(*obstacle);

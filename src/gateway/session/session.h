@@ -1,8 +1,8 @@
 // One client, and the one server session that belongs to it.
 //
 // run() is the whole life of a connection: log in (session_login.cc), relay (session.cc), and move to another
-// server when the routes demand it (session_read.cc and session_move.cc). A session that cannot move with all
-// its state is ended with SQLSTATE 57P01. No request is ever sent twice.
+// server when the routes demand it (session_prepare.cc, session_read.cc and session_move.cc). A session that
+// cannot move with all its state is ended with SQLSTATE 57P01. No request is ever sent twice.
 #pragma once
 
 #include <expected>
@@ -40,7 +40,6 @@ class Session : public std::enable_shared_from_this<Session> {
     struct Attempts {
         std::optional<Obstacle> obstacle = {};  // that the latest one has met …
         std::uint64_t obstacle_round = 0;       // … after this many rounds
-        std::shared_ptr<SharedCode> code = {};  // the stored code that was last used
         bool given_up = false;
         Instant retry_at = Instant::max();  // of a move that is not necessary
         int retries = 0;
@@ -53,6 +52,13 @@ class Session : public std::enable_shared_from_this<Session> {
         std::optional<Obstacle> unlogged_use;
         std::shared_ptr<const Words> unlogged_words;
     };
+    struct Copy {
+        Backend backend;
+        Restoration restoration = {};
+        std::string notifications = {};
+    };
+    // With locks that other sessions hold.
+    enum class Patience : std::uint8_t { little, usual };
     // Why a server has not taken the session.
     struct Setback {
         enum class Kind : std::uint8_t { lasting, transient, full };
@@ -66,7 +72,10 @@ class Session : public std::enable_shared_from_this<Session> {
     Pending<Account> find_account(Instant deadline);
     Pending<void> find_backend(Instant deadline);
     Pending<Server> wait_for_target(Instant deadline, std::optional<Notice> last_error);
-    Pending<Account> look_up(Server server);
+    Pending<Account> look_up(Server server, Instant deadline = Instant::max());
+    Pending<Backend> open_backend(Server server);
+    bool is_not_the_primary(const Backend& backend) const;
+    bool arrive_at(const Server& server);
     Pending<Backend> connect(Server server);
     asio::awaitable<void> welcome();
     asio::awaitable<void> pass_on(CancelRequest request);
@@ -83,6 +92,7 @@ class Session : public std::enable_shared_from_this<Session> {
     Obstacle loss_of_server() const;
     Obstacle obstacle_to_move() const;
     void update_order();
+    void forget_move();
     asio::awaitable<void> cancel();
     void deliver_cancel();
     asio::awaitable<void> finish(End end);
@@ -93,23 +103,28 @@ class Session : public std::enable_shared_from_this<Session> {
 
     // --- session_move.cc
     Step follow_order();
-    void drain();
     Instant grace_end(bool is_blocked);
     Step try_to_move();
     void give_up(Obstacle obstacle);
     bool settle_for_own_server(const Obstacle& failure);
-    Step move(Luggage luggage);
+    Step move();
     std::optional<End> check_parked();
     bool has_backend();
-    asio::awaitable<std::expected<std::optional<End>, Setback>> restore(Server server,
-                                                                        const Luggage& luggage);
-    std::optional<End> switch_to(Backend next, bool listens, const Parameters& changed,
-                                 std::string_view notifications);
+    bool may_restore(bool is_urgent);
+    asio::awaitable<std::expected<std::optional<End>, Setback>> restore(Server server);
+    Pending<void> rebuild(Copy& copy, Restoration::Goal goal);
+    std::optional<End> switch_to(Copy copy);
+
+    // --- session_prepare.cc
+    void time_transaction();
+    Step prepare();
+    asio::awaitable<void> update_spare();
+    void drop_spare();
 
     // --- session_read.cc
-    Movable<Luggage> read_back();
-    Movable<Luggage> read_back(std::shared_ptr<SharedCode> shared);
-    Movable<std::shared_ptr<SharedCode>> stored_code();
+    Movable<void> read_back(Patience patience);
+    Movable<Luggage> read_state(std::vector<std::string> settings);
+    Movable<void> read_stored_code(std::vector<std::string> settings);
     Movable<void> ask(Batch& batch);
 
     Surroundings& surroundings_;
@@ -132,6 +147,18 @@ class Session : public std::enable_shared_from_this<Session> {
     Order order_ = Order::stay;
     Instant ordered_at_;
     Attempts attempts_;
+    // From the first order to prepare or to move, until the session has moved or may stay:
+    std::shared_ptr<SharedCode> code_;
+    std::unique_ptr<Luggage> luggage_;
+    std::optional<std::uint64_t> read_round_;  // the latest attempt to read it came after this many rounds …
+    bool is_blocked_ = false;                  // … and has met an obstacle
+    std::unique_ptr<Copy> spare_;
+    std::optional<Turns::Turn> turn_;
+    Instant busy_since_ = Instant::max();
+    Instant idle_since_;  // or later
+    std::uint64_t idle_round_ = 0;
+    Instant rest_until_;
+
     bool gated_ = false;  // it has moved, and waits for View::open
     bool moving_ = false;
     bool is_known_sequence_reader_ = false;  // to the board

@@ -169,35 +169,50 @@ Pending<void> Session::find_backend(Instant deadline) {
     co_return Outcome<void>();
 }
 
-Pending<Account> Session::look_up(Server server) {
+Pending<Account> Session::look_up(Server server, Instant deadline) {
     const auto answer = std::make_shared<std::optional<Outcome<Account>>>();
     surroundings_.accounts.look_up(server, applicant_, [answer, waker = waker_](Outcome<Account> account) {
         waker->post([answer, account = std::move(account)]() mutable { *answer = std::move(account); });
     });
     attempt_ = std::move(server);
-    waker_->set_deadline(after(evicted_ ? Duration() : kServerLoginTime));
+    waker_->set_deadline(std::min(deadline, after(evicted_ ? Duration() : kServerLoginTime)));
     while (!*answer && !waker_->expired()) co_await waker_->wait();
     attempt_.reset();
     co_return answer->value_or(refuse(errcode::kConnectionFailure, "the server did not respond in time"));
 }
 
+Pending<Backend> Session::open_backend(Server server) {
+    attempt_ = server;
+    Outcome<Backend> backend =
+        co_await Backend::open(waker_, std::move(server),
+                               {applicant_.startup, credentials_, view().server_tls, client_.encrypted()});
+    attempt_.reset();
+    co_return backend;
+}
+
+// The view may be behind, and the former primary back as a standby.
+bool Session::is_not_the_primary(const Backend& backend) const {
+    return in_hot_standby(backend.parameters()) && port_ == Port::primary && !view().routes.standby_cluster;
+}
+
+// The session counts as one on that server from now on, unless it is about to stop.
+bool Session::arrive_at(const Server& server) {
+    return present({.client = true,
+                    .member = server.member,
+                    .awaited = true,
+                    .parked = presence_.parked,
+                    .urgent = presence_.urgent,
+                    .listens = presence_.listens,
+                    .prepared = view().routes.preparing});
+}
+
 // On success, the session counts as one on that server.
 Pending<Backend> Session::connect(Server server) {
     const Presence before = presence_;
-    if (!present({.client = true,
-                  .member = server.member,
-                  .awaited = true,
-                  .parked = before.parked,
-                  .listens = before.listens}))
-        co_return refuse(errcode::kCannotConnectNow, "the server is shutting down");
-    attempt_ = server;
+    if (!arrive_at(server)) co_return refuse(errcode::kCannotConnectNow, "the server is shutting down");
     waker_->set_deadline(after(kServerLoginTime));
-    Outcome<Backend> backend = co_await Backend::open(
-        waker_, server, {applicant_.startup, credentials_, view().server_tls, client_.encrypted()});
-    attempt_.reset();
-    // The view may be behind, and the former primary back as a standby.
-    if (backend && in_hot_standby(backend->parameters()) && port_ == Port::primary &&
-        !view().routes.standby_cluster) {
+    Outcome<Backend> backend = co_await open_backend(server);
+    if (backend && is_not_the_primary(*backend)) {
         backend->terminate();
         backend = refuse(errcode::kCannotConnectNow, "the server is not the primary");
     }

@@ -35,8 +35,10 @@ Session::Step Session::follow_order() {
         update_order();
     }
     if (attempts_.given_up) waker_->set_deadline(attempts_.retry_at);
-    if (!attempts_.given_up && !relay_.idle()) drain();
-    if (attempts_.given_up || !relay_.idle()) co_return std::nullopt;
+    if (attempts_.given_up) co_return std::nullopt;
+    time_transaction();
+    if (!relay_.idle()) co_return std::nullopt;
+    if (order_ == Order::prepare) co_return co_await prepare();
     const bool tried = attempts_.obstacle && attempts_.obstacle_round == relay_.rounds();
     if (const Instant until = grace_end(tried); boottime_now() < until) {
         relay_.let_pass();
@@ -47,15 +49,6 @@ Session::Step Session::follow_order() {
     if (!tried) co_return co_await try_to_move();
     give_up(*attempts_.obstacle);
     co_return std::nullopt;
-}
-
-// After `drain`, the server does not wait for this transaction. The session still moves if it ends in time.
-void Session::drain() {
-    const Instant drained = ordered_at_ + view().wish.drain;
-    if (boottime_now() < drained)
-        waker_->set_deadline(drained);
-    else if (order_ == Order::leave)
-        present(&Presence::awaited, false);
 }
 
 Instant Session::grace_end(bool is_blocked) {
@@ -70,15 +63,16 @@ Instant Session::grace_end(bool is_blocked) {
 
 Session::Step Session::try_to_move() {
     moving_ = true;
-    std::expected<Luggage, Obstacle> state = co_await read_back();
+    const std::expected<void, Obstacle> state = co_await read_back(Patience::usual);
     if (!state && !backend_is_usable_) co_return state.error();
     if (!state) {
         attempts_.obstacle = state.error();
         attempts_.obstacle_round = relay_.rounds();
-    } else if (auto end = co_await move(std::move(*state))) {
+    } else if (auto end = co_await move()) {
         co_return end;
     }
     moving_ = false;
+    turn_.reset();
     update_order();
     waker_->post();
     co_return std::nullopt;
@@ -89,7 +83,11 @@ Session::Step Session::try_to_move() {
 void Session::give_up(Obstacle obstacle) {
     attempts_.obstacle = std::move(obstacle);
     attempts_.given_up = true;
-    if (order_ == Order::leave) present(&Presence::awaited, false);
+    Presence presence = presence_;
+    presence.awaited = order_ != Order::leave;
+    presence.prepared = order_ == Order::prepare;
+    presence.slow = false;
+    present(presence);
     if (order_ == Order::rebalance)
         attempts_.retry_at = after(kFirstRetry * (1 << std::min(attempts_.retries, kMostDoublings)));
     update_order();
@@ -122,8 +120,19 @@ bool Session::settle_for_own_server(const Obstacle& failure) {
     return true;
 }
 
-Session::Step Session::move(Luggage luggage) {
-    const bool listens = !luggage.state.channels.empty();
+// Sessions that nobody is waiting for let the others go first, and then take turns.
+bool Session::may_restore(bool is_urgent) {
+    if (port_ == Port::readers || order_ == Order::rebalance) return true;
+    if (is_urgent) return view().promoted;
+    if (!view().open) return false;
+    if (!turn_) turn_.emplace(surroundings_.background, waker_);
+    if (turn_->due() > boottime_now()) return false;
+    turn_->begin();
+    return true;
+}
+
+Session::Step Session::move() {
+    const bool listens = !luggage_->state.channels.empty();
     Presence parked{.client = true,
                     .member = presence_.member,
                     .waiting = true,
@@ -135,9 +144,14 @@ Session::Step Session::move(Luggage luggage) {
         after(port_ == Port::primary && attempts_.retries == 0 ? view().wish.drain : Duration());
     std::string last_error;
     while (true) {
+        const bool is_urgent = listens || !client_.peek().empty();
+        const bool has_target = !view().routes.targets(port_).empty();
+        // The others wait only for requests that came during the pause.
+        if (!has_target) parked.urgent = is_urgent;
         present(parked);
         if (auto end = check_parked()) co_return end;
-        const bool may_stay = has_backend() && (order_ == Order::stay || attempts_.given_up);
+        const bool may_stay =
+            has_backend() && (order_ == Order::stay || order_ == Order::prepare || attempts_.given_up);
         if (may_stay &&
             present({.client = true, .member = parked.member, .awaited = true, .listens = listens}))
             co_return std::nullopt;
@@ -147,8 +161,11 @@ Session::Step Session::move(Luggage luggage) {
             if (attempts_.given_up || !settle_for_own_server(failure)) co_return failure;
             continue;
         }
-        if (const auto target = boottime_now() >= retry_at ? choose_target() : std::nullopt) {
-            const auto restored = co_await restore(*target, luggage);
+        if (!has_target) turn_.reset();
+        if (has_target && boottime_now() >= retry_at && may_restore(is_urgent || !client_.peek().empty())) {
+            if (turn_ && !turn_->has_begun()) turn_.reset();
+            const auto restored = co_await restore(*choose_target());
+            turn_.reset();
             if (restored) co_return *restored;
             const auto& [failure, kind] = restored.error();
             last_error = failure.detail;
@@ -160,15 +177,29 @@ Session::Step Session::move(Luggage luggage) {
             continue;
         }
         waker_->set_deadline(boottime_now() < retry_at ? retry_at : patience);
+        if (turn_) waker_->shorten_deadline(turn_->due());
         client_.watch(Link::Interest::peek);
         if (has_backend() && !client_.congested()) backend_->link().watch(Link::Interest::receive);
         co_await waker_->wait();
     }
 }
 
+Pending<void> Session::rebuild(Copy& copy, Restoration::Goal goal) {
+    copy.restoration.begin(luggage_->state, luggage_->query, goal);
+    while (std::optional<Batch> batch = copy.restoration.next_query()) {
+        attempt_ = copy.backend.server();
+        const Outcome<void> ran = co_await copy.backend.run(*batch);
+        attempt_.reset();
+        PGHERD_CO_CHECK(ran);
+        copy.restoration.take(*batch);
+        copy.notifications += batch->notifications();
+    }
+    co_return Outcome<void>();
+}
+
 // A setback leaves the session parked.
 asio::awaitable<std::expected<std::optional<Session::End>, Session::Setback>> Session::restore(
-    Server server, const Luggage& luggage) {
+    Server server) {
     using enum Setback::Kind;
     const auto refused = [](const Notice& error) {
         const bool is_full = error.sqlstate == errcode::kTooManyConnections;
@@ -178,37 +209,34 @@ asio::awaitable<std::expected<std::optional<Session::End>, Session::Setback>> Se
                                                              : lasting});
     };
     if (const auto admitted = co_await look_up(server); !admitted) co_return refused(admitted.error());
-    Outcome<Backend> next = co_await connect(server);
-    if (!next) co_return refused(next.error());
-    Restoration restoration(luggage.state, luggage.query);
-    Parameters changed;
-    std::string notifications;
-    while (std::optional<Batch> batch = restoration.next_query()) {
-        attempt_ = server;
-        const Outcome<void> ran = co_await next->run(*batch);
-        attempt_.reset();
-        if (!ran) co_return refused(ran.error());
-        restoration.take(*batch);
-        for (const auto& [name, value] : batch->parameters()) changed[name] = value;
-        notifications += batch->notifications();
+    if (spare_ && (spare_->backend.server() != server || !arrive_at(server))) drop_spare();
+    std::unique_ptr<Copy> copy = std::move(spare_);
+    // An idle timeout or a conflict with recovery may have ended the spare session.
+    if (copy && !co_await rebuild(*copy, Restoration::Goal::takeover)) copy.reset();
+    if (copy && is_not_the_primary(copy->backend)) {
+        spare_ = std::move(copy);
+        co_return std::unexpected(
+            Setback{{SessionLoss::restore_failed, "the server is not the primary"}, transient});
     }
+    if (!copy) {
+        Outcome<Backend> next = co_await connect(server);
+        if (!next) co_return refused(next.error());
+        copy = std::make_unique<Copy>(std::move(*next));
+        if (const auto rebuilt = co_await rebuild(*copy, Restoration::Goal::takeover); !rebuilt)
+            co_return refused(rebuilt.error());
+    }
+    const Restoration& restoration = copy->restoration;
     std::optional<Obstacle> obstacle = restoration.obstacle();
-    if (!obstacle && restoration.has_lost_unlogged_tables()) obstacle = luggage.unlogged_use;
-    if (obstacle) {
-        next->terminate();
-        // A standby that is behind will catch up.
-        const bool behind = restoration.lacks_position() && in_hot_standby(next->parameters());
-        co_return std::unexpected(Setback{std::move(*obstacle), behind ? transient : lasting});
-    }
-    if (auto end = switch_to(std::move(*next), !luggage.state.channels.empty(), changed, notifications))
-        co_return end;
-    for (const std::string& name : restoration.missing_statements()) relay_.note_missing_statement(name);
-    if (restoration.has_lost_unlogged_tables()) relay_.clues().forbidden = luggage.unlogged_words;
-    co_return std::nullopt;
+    if (!obstacle && restoration.has_lost_unlogged_tables()) obstacle = luggage_->unlogged_use;
+    if (!obstacle) co_return switch_to(std::move(*copy));
+    copy->backend.terminate();
+    // A standby that is behind will catch up.
+    const bool behind = restoration.lacks_position() && in_hot_standby(copy->backend.parameters());
+    co_return std::unexpected(Setback{std::move(*obstacle), behind ? transient : lasting});
 }
 
-std::optional<Session::End> Session::switch_to(Backend next, bool listens, const Parameters& changed,
-                                               std::string_view notifications) {
+std::optional<Session::End> Session::switch_to(Copy copy) {
+    const bool listens = !luggage_->state.channels.empty();
     std::string news;
     for (std::string_view last; !(last = backend_->link().receive(surroundings_.input)).empty();)
         relay_.from_server(last, news);
@@ -220,13 +248,14 @@ std::optional<Session::End> Session::switch_to(Backend next, bool listens, const
         return Obstacle{SessionLoss::restore_failed, "it may have missed notifications"};
     if (has_backend()) backend_->terminate();
 
-    backend_ = std::move(next);
-    Parameters parameters = changed;
-    parameters.insert(backend_->parameters().begin(), backend_->parameters().end());
+    backend_ = std::move(copy.backend);
     relay_.attach(backend_->process());
-    relay_.report(parameters, news);
-    relay_.from_server(notifications, news);
+    relay_.report(backend_->parameters(), news);
+    relay_.from_server(copy.notifications, news);
     client_.send(news);
+    for (const std::string& name : copy.restoration.missing_statements()) relay_.note_missing_statement(name);
+    if (copy.restoration.has_lost_unlogged_tables()) relay_.clues().forbidden = luggage_->unlogged_words;
+    forget_move();
     order_ = Order::stay;
     gated_ = port_ == Port::primary;
     surroundings_.board.count_move(port_, std::nullopt);

@@ -21,24 +21,27 @@ Session::Movable<void> Session::ask(Batch& batch) {
     co_return std::unexpected(Obstacle{SessionLoss::unreadable_state, answered.error().message});
 }
 
-Session::Movable<std::shared_ptr<SharedCode>> Session::stored_code() {
+Session::Movable<void> Session::read_stored_code(std::vector<std::string> settings) {
     std::shared_ptr<SharedCode>& slot =
         surroundings_
             .stored_code[{backend_->server().member, applicant_.startup.database, applicant_.startup.user}];
     if (!slot) slot = std::make_shared<SharedCode>();
     const std::shared_ptr<SharedCode> shared = slot;
     // An older copy may lack a function that this session has called.
-    const Instant needed = boottime_now();
+    const Instant needed = idle_since_;
     const auto is_current = [&] { return shared->code && shared->as_of >= needed; };
     while (!is_current() && shared->being_read) co_await shared->finished.wait(Instant::max());
-    if (is_current()) co_return shared;
+    if (is_current()) {
+        code_ = shared;
+        co_return std::expected<void, Obstacle>();
+    }
 
     shared->being_read = true;
     const Instant begun = boottime_now();
     waker_->set_deadline(after(kReadBackTime));
     StoredCode code;
     std::expected<void, Obstacle> read;
-    for (std::optional<Batch> batch; read && (batch = code.next_query());) {
+    for (std::optional<Batch> batch; read && (batch = code.next_query(settings));) {
         read = co_await ask(*batch);
         if (read) read = code.take(*batch);
     }
@@ -46,35 +49,44 @@ Session::Movable<std::shared_ptr<SharedCode>> Session::stored_code() {
     if (read) {
         shared->code = std::move(code);
         shared->as_of = begun;
+        code_ = shared;
     }
     shared->being_read = false;
     shared->finished.notify();
-    PGHERD_CO_CHECK(read);
-    co_return shared;
+    co_return read;
 }
 
-Session::Movable<Session::Luggage> Session::read_back() {
+// A session that has sent nothing since it was read is still the same.
+Session::Movable<void> Session::read_back(Patience patience) {
+    if (luggage_ && read_round_ == relay_.rounds()) co_return std::expected<void, Obstacle>();
+    luggage_.reset();
+    read_round_ = relay_.rounds();
+    std::vector<std::string> settings;
+    if (patience == Patience::little) settings.emplace_back("lock_timeout = '50ms'");
     // Reading the stored code is slow, so a retry first checks with the old copy that the obstacle is gone.
-    if (attempts_.code) PGHERD_CO_CHECK(co_await read_back(attempts_.code));
-    PGHERD_CO_TRY(attempts_.code, co_await stored_code());
-    co_return co_await read_back(attempts_.code);
+    if (std::exchange(is_blocked_, true) && code_) PGHERD_CO_CHECK(co_await read_state(settings));
+    PGHERD_CO_CHECK(co_await read_stored_code(settings));
+    PGHERD_CO_TRY(Luggage luggage, co_await read_state(settings));
+    luggage_ = std::make_unique<Luggage>(std::move(luggage));
+    is_blocked_ = false;
+    co_return std::expected<void, Obstacle>();
 }
 
-Session::Movable<Session::Luggage> Session::read_back(std::shared_ptr<SharedCode> shared) {
-    const StoredCode& code = *shared->code;
+Session::Movable<Session::Luggage> Session::read_state(std::vector<std::string> settings) {
+    const StoredCode& code = *code_->code;
     if (auto obstacle = code.obstacle_for(relay_.clues())) co_return std::unexpected(*obstacle);
     Luggage luggage{.state = {},
                     .query = StateQuery(code, relay_.clues()),
                     .unlogged_use = code.unlogged_use(relay_.clues()),
                     .unlogged_words = code.unlogged_words()};
-    Turns::Turn turn(surroundings_.turns, waker_);
+    Turns::Turn turn(surroundings_.reading, waker_);
     co_await turn.wait();
     waker_->set_deadline(after(order_ == Order::abandon ? Duration() : kReadBackTime));
     Batch first;
     luggage.query.append_to(first);
     PGHERD_CO_CHECK(co_await ask(first));
     PGHERD_CO_TRY(luggage.state, StateQuery::read(first));
-    StatementTrials descriptions = begin_descriptions(luggage.state, relay_.unnamed());
+    StatementTrials descriptions = begin_descriptions(luggage.state, relay_.unnamed(), std::move(settings));
     while (!descriptions.finished()) {
         Batch batch;
         descriptions.append_to(batch);

@@ -36,6 +36,7 @@ void SessionThread::show(ViewPtr view) {
     loop_.post([this, view = std::move(view)] {
         surroundings_.view = view;
         surroundings_.stored_code.clear();
+        surroundings_.successor_is_unfit = false;
         for (const auto& session : sessions_) session->reconsider();
     });
 }

@@ -32,7 +32,9 @@ struct Surroundings {
 
     // By member, database and user. It is forgotten with each new view.
     std::map<std::array<std::string, 3>, std::shared_ptr<SharedCode>> stored_code = {};
-    Turns turns = {};  // for reading sessions back
+    Turns reading{16};
+    Turns background{3};  // work that no client is waiting for, and that should not slow down those who are
+    bool successor_is_unfit = false;  // for spare sessions; forgotten with each new view
     // In use only until the session waits again.
     std::array<char, std::size_t{64} * 1024> input = {};
     std::string output = {};

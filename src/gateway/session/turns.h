@@ -16,6 +16,8 @@ class Turns {
     };
 
   public:
+    explicit Turns(std::size_t at_once) : at_once_(at_once) {}
+
     // A place in the queue, which is given up on destruction.
     class Turn {
       public:
@@ -24,7 +26,11 @@ class Turns {
         Turn(const Turn&) = delete;
         Turn& operator=(const Turn&) = delete;
 
-        // It changes the Waker's deadline.
+        // When it may begin. The Waker is resumed if that comes sooner.
+        Instant due() const;
+        void begin();
+        bool has_begun() const { return place_->since != Instant::max(); }
+        // Does both, and changes the Waker's deadline.
         asio::awaitable<void> wait();
 
       private:
@@ -37,6 +43,7 @@ class Turns {
     Instant next_turn() const;
     void wake_next();
 
+    std::size_t at_once_;
     std::list<Place> running_;
     std::list<Place> waiting_;
 };

@@ -31,6 +31,7 @@ struct View {
     ServerTls server_tls;
     std::string mock_seed;  // see ClientLogin
     std::vector<Endpoint> peers;
+    bool promoted = false;  // the primary is announced a moment before it leaves recovery
     // New and moved sessions may use the primary: those that LISTEN are back, in all gateways.
     bool open = false;
     bool closing = false;  // this process is shutting down

@@ -45,7 +45,7 @@ TEST_F(GatewaysTest, AreWaitedForUntilTheLastOneIsReady) {
 
 TEST_F(GatewaysTest, GetMoreTimeWhileTheyAreReadingIdleSessions) {
     const auto reads_after = [&](Duration time) {
-        EXPECT_TRUE(gateways_.take({.name = "g1", .reading = true}, "10.0.0.9", now_ + time, memory_));
+        EXPECT_TRUE(gateways_.take({.name = "g1", .busy = true}, "10.0.0.9", now_ + time, memory_));
         return patience();
     };
     begin_wait();
@@ -55,6 +55,28 @@ TEST_F(GatewaysTest, GetMoreTimeWhileTheyAreReadingIdleSessions) {
     now_ += 60s;
     begin_wait();
     EXPECT_EQ(patience(), 4s);
+}
+
+TEST_F(GatewaysTest, GetTimeToPrepareUnlessTheyAreTooOldForThat) {
+    const auto say = [&](const std::string& name, bool prepared) {
+        EXPECT_TRUE(gateways_.take({.name = name, .prepared = prepared}, "10.0.0.9", now_, memory_));
+        return gateways_.preparation_patience(memory_);
+    };
+    report("old", false);
+    EXPECT_EQ(gateways_.preparation_patience(memory_), 0s);
+    EXPECT_EQ(say("g1", true), 4s);
+    memory_.preparation = {now_, now_};
+    EXPECT_EQ(say("g1", true), 4s) << "that report may have been sent for the previous stop";
+    EXPECT_EQ(say("g1", false), 4s);
+    EXPECT_EQ(say("g1", true), 0s);
+}
+
+TEST_F(GatewaysTest, AreNotWaitedForAgainIfTheyWereSilentDuringThePreparation) {
+    ASSERT_TRUE(gateways_.take({.name = "dead", .prepared = false}, "10.0.0.9", now_, memory_));
+    begin_wait();
+    EXPECT_EQ(patience(), 4s);
+    memory_.preparation = {now_, now_};
+    EXPECT_EQ(patience(), 0s);
 }
 
 TEST_F(GatewaysTest, AreReadyForOneStopOnly) {

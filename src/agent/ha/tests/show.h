@@ -199,6 +199,8 @@ inline std::map<std::string, std::string> show_fields(const Memory& m) {
             {"finished_seen", show(m.finished_seen)},
             {"request_for", show(m.request_for)},
             {"request_since", show(m.request_since)},
+            {"preparation",
+             m.preparation ? show(m.preparation->since) + "/" + show(m.preparation->successor) : "none"},
             {"poolers_asked", show(m.poolers_asked)},
             {"poolers_done", show(m.poolers_done)},
             {"led_until_the_end", show(m.led_until_the_end)},

@@ -121,6 +121,7 @@ inline void set_member(World& w, std::vector<std::string> words) {
            {"patroni", [&](auto&) { m.failsafe_votes = m.leaves_former_leaders = false; }},
            {"qualifies", [&](auto&) { m.qualifies_names = true; }},
            {"pooler", [&](auto&) { m.proxy_url = "postgres://pooler"; }},
+           {"successor", [&](auto& v) { m.successor = MemberName(v); }},
            {"crashed_lately", [&](auto&) { m.crashed_lately = true; }},
            {"streaming", [&](auto&) { m.replication_state = "streaming"; }},
            {"starting", [&](auto&) { m.state = MemberState::starting; }},
@@ -442,6 +443,7 @@ inline void set_asked(World& w, const std::vector<std::string>& words) {
 
 inline void set_poolers(World& w, const std::vector<std::string>& words) {
     Words({{"patience", [&](auto& v) { w.seen.pooler_patience = instant(v) - Instant{}; }},
+           {"preparing", [&](auto& v) { w.seen.preparation_patience = instant(v) - Instant{}; }},
            {"gateways", [&](auto& v) { w.seen.gateway_patience = instant(v) - Instant{}; }},
            {"hold",
             [&](auto& v) {
@@ -504,6 +506,7 @@ inline void set_memory(World& w, const std::vector<std::string>& words) {
            {"leader_may_be_paused", [&](auto&) { m.leader_may_be_paused = true; }},
            {"checkpoint_made", [&](auto& v) { m.checkpoint_made = v.empty() ? at(95) : instant(v); }},
            {"crashed", [&](auto& v) { m.crashed_at = instant(v); }},
+           {"preparation", [&](auto& v) { m.preparation = {instant(v), instant(v)}; }},
            {"poolers_asked", [&](auto& v) { m.poolers_asked = instant(v); }},
            {"poolers_done", [&](auto& v) { m.poolers_done = instant(v); }},
            {"request_seen",

@@ -81,9 +81,23 @@ TEST_F(RoutesTest, AStopThatNeverHappensHoldsClientsOnlyDuringAnUpgrade) {
     EXPECT_EQ(at(1h).order_for(Port::readers, "b", kReadOnly), Order::leave);
 }
 
+TEST_F(RoutesTest, WritersPrepareForTheSuccessorAndReadersLeaveIt) {
+    cluster.members[0].preparing = true;
+    cluster.members[0].successor = "b";
+    EXPECT_EQ(at(0s).order_for(Port::primary, "a", kWritable), Order::prepare);
+    EXPECT_EQ(at(0s).successor.value().member, "b");
+    EXPECT_EQ(at(0s).order_for(Port::readers, "b", kReadOnly), Order::rebalance);
+    cluster.members[0].preparing = false;
+    cluster.handing_over = "a";
+    EXPECT_EQ(at(1s).order_for(Port::primary, "a", kWritable), Order::leave);
+    router.update(cluster, wish, Instant() + 2s, {Instant::max(), {.slow = 1}});
+    EXPECT_EQ(router.routes().order_for(Port::primary, "a", kWritable), Order::prepare);
+    EXPECT_TRUE(router.routes().has_primary());
+}
+
 TEST_F(RoutesTest, TheGatewayIsCutOffIfOnlyItCannotReachThePrimary) {
     const auto cut_off_after = [&](Duration time) {
-        router.update(cluster, wish, Instant() + time, Instant());
+        router.update(cluster, wish, Instant() + time, {Instant(), {}});
         return router.routes().cut_off;
     };
     EXPECT_FALSE(cut_off_after(7s));

@@ -1,0 +1,93 @@
+"""What the gateways do before the pause of a switchover, and that one session does not hold up the others."""
+import concurrent.futures
+import contextlib
+import signal
+import time
+
+import pytest
+
+from herdtest import processes, wire
+from herdtest.gateways import cluster
+from herdtest.waiting import meanwhile, wait_for
+
+
+@pytest.fixture(scope="module")
+def herd():
+    # No stop below ends a transaction, however busy the machine is.
+    with cluster(members=3, gateway={"drain": "30s"}) as herd:
+        yield herd
+
+
+@pytest.fixture
+def sessions(herd):
+    with contextlib.ExitStack() as stack:
+        yield lambda *member: stack.enter_context(herd.session(*member))
+
+
+@contextlib.contextmanager
+def held_up_switchover(herd, sessions):
+    """It is prepared, and waits for a transaction on another gateway until the block ends. Gives the successor."""
+    leader, report = herd.wait_for_voters(), sessions("member-2")
+    report.run("begin")
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        switchover = threads.submit(herd.ctl, "switchover", "--force")
+        try:
+            yield wait_for("a spare session", lambda: next((name for name in herd.ports if name != leader and spares(herd, name)), None))
+        finally:
+            report.run("commit")
+        switchover.result()
+    assert report.value("select 1") == "1"
+
+
+def spares(herd, member):
+    return herd.psql(f"{herd.dsn()} host=127.0.0.1 port={herd.port(member, 'port')}",
+                     "select pid from pg_stat_activity where usename = 'app' and state = 'idle'").split()
+
+
+def test_sessions_are_served_beside_a_long_transaction_and_continue_on_their_spare(herd, sessions):
+    client = sessions()
+    client.run("set app.tenant = 'before'; listen jobs")
+    client.rows(wire.parse("changed", "select 'old'"), wire.parse("closed", "select"), wire.SYNC)
+    with held_up_switchover(herd, sessions) as successor:
+        prepared = spares(herd, successor)
+        client.run("deallocate changed; deallocate closed")
+        client.rows(wire.parse("changed", "select 42"), wire.SYNC)
+        time.sleep(0.3)  # for the spare to follow
+        client.run("set app.tenant = 'after'")
+    assert (herd.leader(), [client.value("select pg_backend_pid()")]) == (successor, prepared)
+    assert client.run("select current_setting('app.tenant'), statement from pg_prepared_statements") == [("after", "select 42")]
+    client.run("notify jobs")
+    assert client.notifications == [("jobs", "", True)]
+
+
+def test_a_session_moves_although_its_spare_has_been_ended(herd, sessions):
+    client = sessions()
+    client.run("set app.tenant = 'kept'")
+    with held_up_switchover(herd, sessions) as successor:
+        for pid in spares(herd, successor):
+            processes.send(int(pid), signal.SIGTERM)
+    assert client.value("show app.tenant") == "kept"
+
+
+def test_a_switchover_that_is_called_off_leaves_no_spare(herd, sessions):
+    client, leader = sessions(), herd.wait_for_voters()
+    backend = client.value("select pg_backend_pid()")
+    with pytest.raises(Exception, match="paused"), held_up_switchover(herd, sessions) as successor:
+        herd.ctl("pause")
+        wait_for("no spare", lambda: not spares(herd, successor))
+    herd.ctl("resume")
+    assert (herd.leader(), client.value("select pg_backend_pid()")) == (leader, backend)
+
+
+def test_a_transaction_that_needs_a_second_connection_is_not_ended(herd, sessions):
+    def work(ended):
+        while not ended.is_set():
+            outer.run("begin")
+            time.sleep(0.02)
+            inner.run("select 1")
+            outer.run("commit")
+
+    outer, inner = sessions(), sessions()
+    with meanwhile(work):
+        for _ in range(2):
+            herd.switchover()
