@@ -2,6 +2,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <utility>
 
 #include <gtest/gtest.h>
 
@@ -33,9 +34,11 @@ class StopWatcher {
             wait->second.last_ready = line.at;
         }
         if (line.what == "gateway hangs") hanging_.insert(line.text);
-        if (line.what == "gateway goes on") {
+        // One that was hanging when its machine stopped has been replaced.
+        if (line.what == "gateway goes on" || line.what == "gateway is ready") {
             hanging_.erase(line.text);
             for (auto& [member, gateways] : forgotten_) gateways.erase(line.text);
+            for (auto& [member, gateways] : silent_) gateways.erase(line.text);
         }
         if (line.what != "gateway resumes") return;
         ++resumed;
@@ -52,6 +55,10 @@ class StopWatcher {
 
     void decided(const Trace::Line& line) {
         const std::string rule = line.text.substr(0, line.text.find(':'));
+        if (rule.starts_with("gateways-prepare")) {
+            waiting_rules.insert(rule);
+            if (preparing_.insert(line.member).second) silent_[line.member] = hanging_;
+        }
         if (rule.ends_with("-waits-for-poolers") || rule.ends_with("-waits-for-gateways")) {
             waiting_rules.insert(rule);
             waits_.try_emplace(line.member, line.at);
@@ -63,15 +70,18 @@ class StopWatcher {
         // A switchover asks its candidates again after the wait.
         if (!stops && rule != "ask-the-candidates") return;
         if (auto wait = waits_.extract(line.member)) {
-            check(wait.mapped(), line.at, forgotten_[line.member].size());
+            std::set<std::string> absent = std::exchange(silent_[line.member], {});
+            absent.insert(forgotten_[line.member].begin(), forgotten_[line.member].end());
+            check(wait.mapped(), line.at, absent.size());
+            preparing_.erase(line.member);
             have_waited_.insert(line.member);
         }
         if (rule == "switchover") forgotten_[line.member] = hanging_;
         if (stops) EXPECT_EQ(have_waited_.erase(line.member), 1U) << rule << " without a wait";
     }
 
-    void check(const Wait& wait, Duration end, std::size_t forgotten) {
-        const bool all_ready = wait.ready.size() + forgotten == 3;
+    void check(const Wait& wait, Duration end, std::size_t absent) {
+        const bool all_ready = wait.ready.size() + absent == 3;
         ++(all_ready ? answered : timed_out);
         const Duration due = all_ready ? wait.last_ready : wait.began + kGatewayPatience;
         EXPECT_GE(end, due);
@@ -85,6 +95,9 @@ class StopWatcher {
     std::set<std::string> hanging_;
     // A former primary knows only the gateways that have reported since its switchover.
     std::map<int, std::set<std::string>> forgotten_;
+    // Nor does it wait again for those that have been silent throughout its preparation.
+    std::set<int> preparing_;
+    std::map<int, std::set<std::string>> silent_;
 };
 
 TEST(Gateways, EveryOrderlyStopBeginsWhenTheLastOneIsReadyOrItsTimeIsUp) {
@@ -108,7 +121,8 @@ TEST(Gateways, EveryOrderlyStopBeginsWhenTheLastOneIsReadyOrItsTimeIsUp) {
     EXPECT_GT(all.resumed, 0);
     for (const char* rule :
          {"restart-waits-for-poolers", "switchover-waits-for-poolers", "upgrade-waits-for-poolers",
-          "end-waits-for-poolers", "standby-restart-waits-for-gateways", "standby-end-waits-for-gateways"})
+          "end-waits-for-poolers", "standby-restart-waits-for-gateways", "standby-end-waits-for-gateways",
+          "gateways-prepare-restart", "gateways-prepare-switchover"})
         EXPECT_TRUE(all.waiting_rules.contains(rule)) << rule;
 }
 

@@ -43,6 +43,13 @@ def test_the_locks_of_a_lost_gateway_or_pooler_are_freed_whatever_their_sessions
         assert isinstance(waits[1].exception(60), libpq.Refused)
 
 
+def test_a_session_that_moves_to_another_machine_gets_the_gateways_keepalives(machines):
+    leader = settled_leader(machines)
+    with wait_for("a login", lambda: connect(leader)) as client:
+        leader.run("pgherd", "ctl", "-c", "/etc/pgherd/agent.yml", "switchover", "--force")
+        assert client.value("show tcp_keepalives_idle") == "5"
+
+
 def test_a_gateway_that_is_cut_off_sends_clients_on_and_recovers(machines):
     leader = settled_leader(machines)
     alone = next(machine for machine in machines if machine is not leader)

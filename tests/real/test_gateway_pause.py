@@ -2,6 +2,7 @@
 import concurrent.futures
 import contextlib
 import signal
+import socket
 import time
 
 import pytest
@@ -58,6 +59,45 @@ def test_sessions_are_served_beside_a_long_transaction_and_continue_on_their_spa
     assert client.run("select current_setting('app.tenant'), statement from pg_prepared_statements") == [("after", "select 42")]
     client.run("notify jobs")
     assert client.notifications == [("jobs", "", True)]
+
+
+def test_what_happens_after_a_session_was_prepared_counts(herd, sessions):
+    sessions().run("create table altered (a int); create table notes (note text)")
+    idle, leaver = sessions(), sessions()
+    idle.rows(wire.parse("all", "table altered"), wire.SYNC)
+    with held_up_switchover(herd, sessions) as successor:
+        wait_for("all spares", lambda: len(spares(herd, successor)) == 3)
+        herd.sql("set role app; create unlogged table late as select 1; alter table altered add b int", database="app")
+        herd.configure(postgresql__parameters__work_mem="77MB")
+        wait_for("the reload", lambda: herd.psql(f"{herd.dsn()} host=127.0.0.1 port={herd.port(successor, 'port')}",
+                                                 "show work_mem") == "77MB")
+        for pid in spares(herd, successor):
+            processes.send(int(pid), signal.SIGTERM)
+        leaver.send(wire.query("insert into notes values ('a')"), wire.query("insert into notes values ('b')"))
+        leaver.socket.shutdown(socket.SHUT_WR)
+        wait_for("both rows", lambda: herd.sql("select count(*) from notes", database="app") == "2", 10)
+    assert idle.run("select setting, source from pg_settings where name = 'work_mem'") == [("78848", "configuration file")]
+    with pytest.raises(wire.ServerError, match="57P01.*unlogged"):
+        idle.run("table late")
+    herd.sql("drop table late", database="app")
+
+
+def test_a_reader_whose_table_is_locked_puts_off_a_move_that_can_wait(herd, sessions):
+    sessions().run("create table locked ()")
+    herd.wait_for_voters()
+    with contextlib.ExitStack() as stack:
+        readers = [stack.enter_context(herd.session(kind="standby_gateway_port")) for _ in range(2)]
+        for reader in readers:
+            wait_for("the table", lambda reader=reader: reader.value("select to_regclass('locked') is not null") == "t")
+            reader.run("prepare rows as table locked")
+        migration = stack.enter_context(herd.session(herd.leader(), "port"))
+        migration.run("begin; lock table locked")
+        herd.sql("checkpoint")  # so that the standbys get the lock
+        for reader in readers:
+            wait_for("the lock", lambda reader=reader: reader.run("select from pg_locks where mode = 'AccessExclusiveLock'"))
+        sessions()
+        with held_up_switchover(herd, sessions):
+            assert [reader.value("select 1") for reader in readers] == ["1", "1"]
 
 
 def test_a_session_moves_although_its_spare_has_been_ended(herd, sessions):

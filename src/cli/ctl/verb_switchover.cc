@@ -3,6 +3,7 @@
 
 #include "agent/health/judgement.h"
 #include "agent/health/risky_steps.h"
+#include "agent/health/verdict.h"
 #include "cli/ctl/operations.h"
 #include "cli/ctl/verb.h"
 #include "cluster/api/gateway_report.h"
@@ -210,6 +211,7 @@ Status perform(Context& context, const Loaded& loaded, const SwitchoverOptions& 
 }
 
 void warn_of_unlogged_tables(Context& context, const ClusterView& view) {
+    if (!view.config || !health::needs_stewards(view.config->document)) return;
     Waiter waiter(context, view);
     const auto report = api::ask_steward(waiter, view.leader->name.text());
     if (report && !report->duty("durability").unlogged.empty())

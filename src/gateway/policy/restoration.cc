@@ -1,5 +1,7 @@
 #include "gateway/policy/restoration.h"
 
+#include <algorithm>
+#include <array>
 #include <map>
 #include <tuple>
 #include <utility>
@@ -27,6 +29,11 @@ constexpr std::string_view kApplySetting =
     "SELECT pg_catalog.set_config($1, CASE WHEN $3 OR $2 <> '' OR "
     "pg_catalog.current_setting($1, true) IS NOT NULL THEN $2 END, false) "
     "WHERE $3 OR pg_catalog.current_setting($1, true) IS DISTINCT FROM $2";
+constexpr auto kGiveMeaning = std::to_array<std::string_view>(
+    {"DateStyle", "IntervalStyle", "TimeZone", "array_nulls", "backslash_quote", "bytea_output",
+     "client_encoding", "default_text_search_config", "default_transaction_isolation", "extra_float_digits",
+     "lc_monetary", "lc_numeric", "lc_time", "search_path", "standard_conforming_strings",
+     "timezone_abbreviations", "transform_null_equals", "xmlbinary", "xmloption"});
 constexpr const char* kEncoding = "client_encoding";
 constexpr const char* kNoTimeout = "SET statement_timeout = 0";  // a new backend is slow
 
@@ -49,12 +56,17 @@ std::string set_command(const std::string& name, const std::string& value) {
                                                           : value);
 }
 
-// What only an administrator may set cannot be carried over. A reload changes the server's values in a direct
-// session too, and logging has no effect on results.
-bool may_differ(const std::string& name, const Setting& before, const Setting& after) {
-    if (before.source == Setting::Source::session) return false;
-    return (before.source == Setting::Source::server && after.source == Setting::Source::server) ||
-           name.starts_with("log_") || name.starts_with("track_");
+// A session follows its server's configuration, as it does after a reload. A value that was carried over
+// would hide all later changes, so that is done only where the meaning of statements or results is at stake.
+bool follows_server(const std::string& name, const Setting& before, const Setting& after) {
+    return before.source == Setting::Source::server && after.source == Setting::Source::server &&
+           std::ranges::count(kGiveMeaning, name) == 0;
+}
+
+// Only an administrator may set these, and they have no effect on results.
+bool is_for_monitoring(const std::string& name, const Setting& before) {
+    return before.source != Setting::Source::session &&
+           (name.starts_with("log_") || name.starts_with("track_"));
 }
 
 }  // namespace
@@ -64,7 +76,7 @@ void Restoration::begin(const SessionState& original, const StateQuery& query, G
         return std::tie(state.settings, state.statement_timeout, state.session_user, state.role,
                         state.libraries);
     };
-    has_settings_ = has_settings_ && !obstacle_ && statements_.failed().empty() &&
+    has_settings_ = has_settings_ && !obstacle_ && missing_statements_ == original_.missing_statements &&
                     settings_of(original) == settings_of(original_);
     if (!has_settings_) original_.statements.clear(), differing_.clear();
     std::map<std::string_view, const Statement*> present;
@@ -198,9 +210,10 @@ std::optional<Obstacle> Restoration::compare_settings(const Batch& answered) {
         const bool exists = found != copy->settings.end();
         const bool is_own = setting.source >= Setting::Source::session;
         if (exists ? found->second.value == setting.value : !is_own) continue;
+        if (exists && follows_server(name, setting, found->second)) continue;
         if (stage_ == Stage::own_settings)
             differing_.insert(name);
-        else if (!exists || !may_differ(name, setting, found->second))
+        else if (!is_for_monitoring(name, setting))
             return other_value(name);
     }
     if (stage_ == Stage::own_settings && !differing_.empty()) return std::nullopt;
@@ -225,8 +238,10 @@ std::optional<Obstacle> Restoration::compare_statements() {
     for (const Statement& statement : original_.statements) originals[statement.name] = &statement;
     for (const Statement& copy : statements_.valid()) {
         const Statement& statement = *originals.at(copy.name);
-        if (copy.parameter_types != statement.parameter_types || copy.result_types != statement.result_types)
-            return unrestorable(statement);
+        if (copy == statement) continue;
+        if (statement.from_sql) return unrestorable(statement);
+        // Its table has been altered since it was read.
+        if (missing_statements_.insert(statement.name).second) outdated_statements_.push_back(statement.name);
     }
     return std::nullopt;
 }

@@ -1,7 +1,7 @@
 // Rebuilds a session on another server, reads it back there, and compares it with the original.
 //
 // At first it sets only what the session has set itself. If other parameters turn out to differ, because a
-// default has been altered or the servers are configured differently, it starts over and sets those too.
+// default has been altered or the servers read statements differently, it starts over and sets those too.
 //
 // Most of this can be done on a standby, while the original is still in use. The copy then needs only the
 // changes since.

@@ -14,7 +14,8 @@ using Source = SessionState::Setting::Source;
 // that was loaded on demand shows by its parameters. A promotion changes the timeline, and a crash resets the
 // statistics; both empty the unlogged tables. Function 2078 is set_config(), and class 2615 is pg_namespace.
 constexpr std::string_view kStateQuery = R"(WITH settings AS (
- SELECT name, setting, source, context FROM pg_catalog.pg_show_all_settings() WHERE name !~ '^(transaction_(is|re|de)|statement_timeout)')
+ SELECT name, setting, source, context FROM pg_catalog.pg_show_all_settings() 
+ WHERE name !~ '^(transaction_(is|re|de)|statement_timeout)' AND (name !~ '^tcp_keepalives' OR source = 'session'))
 SELECT 'setting', name, setting, source FROM settings WHERE context IN ('user', 'superuser')
 UNION ALL SELECT 'setting', name, pg_catalog.current_setting(name), 'custom' FROM (SELECT pg_catalog.unnest($1::pg_catalog.text[])
  UNION SELECT pg_catalog.convert_from(pg_catalog.decode(pg_catalog.unnest($2::pg_catalog.text[]), 'base64'), 'SQL_ASCII')

@@ -61,7 +61,6 @@ void Session::update_order() {
     if (view().open) gated_ = false;
     if (order != order_ && order != Order::abandon) {
         ordered_at_ = boottime_now();
-        if (order_ == Order::stay) idle_since_ = ordered_at_;
         attempts_ = {};
         if (!moving_) turn_.reset();
     }
@@ -142,8 +141,8 @@ void Session::pump_server() {
 
 std::optional<Session::End> Session::check_links() {
     if (relay_.ending()) return end_by(*relay_.ending());
-    if (client_.closed() &&
-        (relay_.idle() ? relay_.holds_client() || client_.exhausted() : !client_.takes_output()))
+    const bool is_held = relay_.holds_client() && order_ != Order::prepare;
+    if (client_.closed() && (relay_.idle() ? is_held || client_.exhausted() : !client_.takes_output()))
         return End();
     // A client may close only its own direction, and still wait for the answers.
     Link& server = backend_->link();
@@ -176,7 +175,7 @@ Obstacle Session::obstacle_to_move() const {
 asio::awaitable<void> Session::cancel() {
     if (!backend_) co_return;
     if (moving_ || relay_.idle()) {
-        if (!client_.peek().empty()) cancel_due_ = Instant::max();
+        if (!client_.peek().empty()) cancel_due_ = Instant::max(), cancel_round_ = relay_.rounds();
         waker_->post();
         co_return;
     }
@@ -186,10 +185,10 @@ asio::awaitable<void> Session::cancel() {
 
 // `cancel_due_` is the far future until the request that it is for has been let through.
 void Session::deliver_cancel() {
-    if (*cancel_due_ == Instant::max()) {
-        if (!relay_.idle()) cancel_due_ = after(kCancelDelay), cancel_round_ = relay_.rounds();
-    } else if (relay_.rounds() != cancel_round_) {
+    if (relay_.rounds() != cancel_round_) {
         cancel_due_.reset();
+    } else if (*cancel_due_ == Instant::max()) {
+        if (!relay_.idle()) cancel_due_ = after(kCancelDelay);
     } else if (boottime_now() >= *cancel_due_) {
         cancel_due_.reset();
         relay_.note_cancel();

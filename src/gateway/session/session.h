@@ -57,8 +57,6 @@ class Session : public std::enable_shared_from_this<Session> {
         Restoration restoration = {};
         std::string notifications = {};
     };
-    // With locks that other sessions hold.
-    enum class Patience : std::uint8_t { little, usual };
     // Why a server has not taken the session.
     struct Setback {
         enum class Kind : std::uint8_t { lasting, transient, full };
@@ -122,9 +120,9 @@ class Session : public std::enable_shared_from_this<Session> {
     void drop_spare();
 
     // --- session_read.cc
-    Movable<void> read_back(Patience patience);
+    Movable<void> read_back();
     Movable<Luggage> read_state(std::vector<std::string> settings);
-    Movable<void> read_stored_code(std::vector<std::string> settings);
+    Movable<void> read_stored_code(std::vector<std::string> settings, Instant needed);
     Movable<void> ask(Batch& batch);
 
     Surroundings& surroundings_;

@@ -63,7 +63,7 @@ Instant Session::grace_end(bool is_blocked) {
 
 Session::Step Session::try_to_move() {
     moving_ = true;
-    const std::expected<void, Obstacle> state = co_await read_back(Patience::usual);
+    const std::expected<void, Obstacle> state = co_await read_back();
     if (!state && !backend_is_usable_) co_return state.error();
     if (!state) {
         attempts_.obstacle = state.error();

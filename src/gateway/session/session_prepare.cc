@@ -55,7 +55,7 @@ Session::Step Session::prepare() {
         turn_->begin();
         relay_.hold(true);
         moving_ = true;
-        const std::expected<void, Obstacle> read = co_await read_back(Patience::little);
+        const std::expected<void, Obstacle> read = co_await read_back();
         if (!read && !backend_is_usable_) co_return read.error();
         if (read) co_await update_spare();
         moving_ = false;

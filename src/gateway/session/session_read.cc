@@ -21,14 +21,13 @@ Session::Movable<void> Session::ask(Batch& batch) {
     co_return std::unexpected(Obstacle{SessionLoss::unreadable_state, answered.error().message});
 }
 
-Session::Movable<void> Session::read_stored_code(std::vector<std::string> settings) {
+// A copy from before `needed` is not used.
+Session::Movable<void> Session::read_stored_code(std::vector<std::string> settings, Instant needed) {
     std::shared_ptr<SharedCode>& slot =
         surroundings_
             .stored_code[{backend_->server().member, applicant_.startup.database, applicant_.startup.user}];
     if (!slot) slot = std::make_shared<SharedCode>();
     const std::shared_ptr<SharedCode> shared = slot;
-    // An older copy may lack a function that this session has called.
-    const Instant needed = idle_since_;
     const auto is_current = [&] { return shared->code && shared->as_of >= needed; };
     while (!is_current() && shared->being_read) co_await shared->finished.wait(Instant::max());
     if (is_current()) {
@@ -56,16 +55,23 @@ Session::Movable<void> Session::read_stored_code(std::vector<std::string> settin
     co_return read;
 }
 
-// A session that has sent nothing since it was read is still the same.
-Session::Movable<void> Session::read_back(Patience patience) {
-    if (luggage_ && read_round_ == relay_.rounds()) co_return std::expected<void, Obstacle>();
+Session::Movable<void> Session::read_back() {
+    // A move that can wait does not keep the client waiting for the locks of others.
+    std::vector<std::string> settings;
+    if (order_ != Order::leave) settings.emplace_back("lock_timeout = '50ms'");
+    // An older copy may lack a function that this session has called, or a new unlogged table.
+    const Instant needed = std::max(idle_since_, ordered_at_);
+    // A session that has sent nothing since it was read is still the same.
+    if (luggage_ && read_round_ == relay_.rounds()) {
+        PGHERD_CO_CHECK(co_await read_stored_code(settings, needed));
+        const auto &before = luggage_->unlogged_words, &now = code_->code->unlogged_words();
+        if (!now || (before && *before == *now)) co_return std::expected<void, Obstacle>();
+    }
     luggage_.reset();
     read_round_ = relay_.rounds();
-    std::vector<std::string> settings;
-    if (patience == Patience::little) settings.emplace_back("lock_timeout = '50ms'");
     // Reading the stored code is slow, so a retry first checks with the old copy that the obstacle is gone.
     if (std::exchange(is_blocked_, true) && code_) PGHERD_CO_CHECK(co_await read_state(settings));
-    PGHERD_CO_CHECK(co_await read_stored_code(settings));
+    PGHERD_CO_CHECK(co_await read_stored_code(settings, needed));
     PGHERD_CO_TRY(Luggage luggage, co_await read_state(settings));
     luggage_ = std::make_unique<Luggage>(std::move(luggage));
     is_blocked_ = false;

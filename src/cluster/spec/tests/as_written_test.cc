@@ -111,14 +111,15 @@ TEST(SpecAsWritten, WithThousandsOfMistakesGetsAShortAnswer) {
     EXPECT_TRUE(message.ends_with("further errors are not listed"));
 }
 
-TEST(AsWritten, AccessThatCannotWorkThroughTheGatewayIsDoubted) {
+TEST(SpecAsWritten, WithAccessThatCannotWorkThroughTheGatewayGetsAWarning) {
     const auto warns = [](const std::string& spec) {
         return warnings_of(read_cluster_document(spec, "shop.yml").value()).contains("gateway");
     };
     EXPECT_TRUE(warns("users: {app: {from: [10.1.2.3]}}"));
     EXPECT_FALSE(warns("users: {app: {from: [10.1.2.0/24]}}"));
     EXPECT_TRUE(warns("pg_hba: [hostssl all app all password]"));
-    EXPECT_FALSE(warns("{gateway: off, users: {app: {from: [10.1.2.3]}}, pg_hba: [hostssl all app all password]}"));
+    EXPECT_FALSE(
+        warns("{gateway: off, users: {app: {from: [10.1.2.3]}}, pg_hba: [hostssl all app all password]}"));
 }
 
 }  // namespace

@@ -82,6 +82,7 @@ TEST_F(RoutesTest, AStopThatNeverHappensHoldsClientsOnlyDuringAnUpgrade) {
 }
 
 TEST_F(RoutesTest, WritersPrepareForTheSuccessorAndReadersLeaveIt) {
+    cluster.members[0].role = api::ListedRole::leader;
     cluster.members[0].preparing = true;
     cluster.members[0].successor = "b";
     EXPECT_EQ(at(0s).order_for(Port::primary, "a", kWritable), Order::prepare);
