@@ -24,6 +24,9 @@ def herd():
 def sessions(herd):
     """In a new database."""
     herd.sql("drop database if exists own with (force)", "create database own owner app")
+    created = f"select 1 from pg_database where oid = {herd.sql('select max(oid) from pg_database')}"
+    for member in herd.ports:
+        wait_for("the database", lambda member=member: herd.psql(f"{herd.dsn()} host=127.0.0.1 port={herd.port(member, 'port')}", created))
     with contextlib.ExitStack() as stack:
         yield lambda *first, **options: begin(stack.enter_context(herd.session(database="own", **options)), first)
 
@@ -131,10 +134,11 @@ def test_idle_sessions_move_however_short_the_drain(herd, sessions):
             processes.send(pid, signal.SIGCONT)
 
     def unread():
-        sockets = subprocess.check_output(["ss", "-Ht", f"sport = :{herd.port(leader, 'port')}"], text=True).splitlines()
-        return any(int(line.split()[1]) > 500 for line in sockets)
+        sockets = subprocess.check_output(["ss", "-Htn", " or ".join(f"dport = :{port}" for port in ports)], text=True)
+        return any(line.split()[1] != "0" for line in sockets.splitlines())
 
-    leader, clients = herd.wait_for_voters(), [sessions() for _ in range(20)]
+    clients = [sessions() for _ in range(20)]
+    ports = [client.value("select inet_client_port()") for client in clients]
     herd.configure(pgherd__gateway__drain="100ms")
     backends = [int(client.value("select pg_backend_pid()")) for client in clients]
     for pid in backends:
@@ -154,7 +158,6 @@ def standby_ports(herd):
 
 
 def spread_readers(herd, sessions, each):
-    wait_for("the database", lambda: sessions(kind="standby_gateway_port").close() or True)
     readers = [sessions(kind="standby_gateway_port") for _ in range(2 * each)]
     wait_for("an even spread", lambda: ports_of(readers) == sorted(standby_ports(herd) * each))
     return readers

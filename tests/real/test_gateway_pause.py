@@ -42,7 +42,7 @@ def held_up_switchover(herd, sessions):
 
 def spares(herd, member):
     return herd.psql(f"{herd.dsn()} host=127.0.0.1 port={herd.port(member, 'port')}",
-                     "select pid from pg_stat_activity where usename = 'app' and state = 'idle'").split()
+                     "select pid from pg_stat_activity where usename = 'app' and state = 'idle' and application_name <> 'reader'").split()
 
 
 def test_sessions_are_served_beside_a_long_transaction_and_continue_on_their_spare(herd, sessions):
@@ -86,7 +86,7 @@ def test_a_reader_whose_table_is_locked_puts_off_a_move_that_can_wait(herd, sess
     sessions().run("create table locked ()")
     herd.wait_for_voters()
     with contextlib.ExitStack() as stack:
-        readers = [stack.enter_context(herd.session(kind="standby_gateway_port")) for _ in range(2)]
+        readers = [stack.enter_context(herd.session(kind="standby_gateway_port", application_name="reader")) for _ in range(2)]
         for reader in readers:
             wait_for("the table", lambda reader=reader: reader.value("select to_regclass('locked') is not null") == "t")
             reader.run("prepare rows as table locked")
