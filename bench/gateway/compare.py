@@ -15,7 +15,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 
-from herdtest import libpq, paths, programs
+from herdtest import libpq, paths, programs, wire
 from herdtest.gateways import GatewayHerd, cluster
 from herdtest.machines import Machine, rendered_machines, settled_leader
 from herdtest.waiting import wait_for
@@ -131,47 +131,41 @@ def longest_wait(dsn: str, over: Callable[[], bool]) -> float:
     return max(longest, time.monotonic() - last)
 
 
-def one_switchover(herd: GatewayHerd, sessions: int) -> tuple[float, float]:
-    """The longest transaction of any of pgbench's sessions, and how long a direct client beside them could not commit."""
+def one_switchover(herd: GatewayHerd, sessions: int, report: bool) -> tuple[float, float]:
+    """The slowest statement of a pool that runs 100 transactions a second, and how long the whole switchover takes."""
     herd.wait_for_voters()
     log = pathlib.Path(herd.parent, "pgbench")
     shutil.rmtree(log, ignore_errors=True)
     log.mkdir()
-    load = tool("pgbench", "-nS", "-Mprepared", f"-c{sessions}", "-T600", "-P1", "-l", "--aggregate-interval=1",
-                herd.app_dsn(more="sslmode=require"))
-    with subprocess.Popen(load, cwd=log, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as process:
+    load = tool("pgbench", "-nN", "-Mprepared", f"-c{sessions}", "-R100", "-T600", "-P1", "-l", herd.app_dsn(more="sslmode=require"))
+    with subprocess.Popen(load, cwd=log, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as process, herd.session() as other:
         assert process.stderr
         next(line for line in process.stderr if re.match(r"progress: .* s, [1-9]", line))
-        switch = threading.Timer(0.5, herd.ctl, ["switchover", "--force"])
-        switch.start()
-        down = longest_wait(herd.dsn(more="target_session_attrs=read-write"), lambda: not switch.is_alive())
-        herd.psql(herd.app_dsn(), "select 1")  # a login waits until the sessions continue
-        time.sleep(2)  # pgbench does not log its last interval
+        if report:
+            other.send(wire.query("select pg_sleep(6)"))
+        time.sleep(2)
+        began = time.monotonic()
+        herd.ctl("switchover", "--force")
+        took = time.monotonic() - began
+        time.sleep(2 + sessions / 100)  # for the idle sessions
         process.send_signal(signal.SIGALRM)  # as at the end of -T
         errors = process.communicate()[1]
     if process.returncode:
         sys.exit(f"a session of pgbench ended with an error:\n{errors}")
-    return max(int(line.split()[5]) for file in log.iterdir() for line in file.read_text().splitlines()) / 1e6, down
+    transactions = [line.split() for file in log.iterdir() for line in file.read_text().splitlines()]
+    return max(int(fields[2]) - int(fields[6]) for fields in transactions) / 1e6, took  # without the lag behind the schedule
 
 
-def direct_logins(herd: GatewayHerd, sessions: int) -> float:
-    """How long as many direct clients take to log in to an idle primary."""
-    dsn = herd.app_dsn(herd.leader(), "port", "sslmode=require")
-    said = subprocess.check_output(tool("pgbench", "-nS", f"-c{sessions}", f"-j{os.cpu_count()}", "-t1", dsn), text=True)
-    return float(re.findall(r"initial connection time = ([\d.]+)", said)[0]) / 1000
-
-
-def switchovers(runs: int) -> None:
-    with cluster(members=3, parameters={"max_connections": 550}) as herd:
-        idle_memory(herd, 500)
-        subprocess.run(tool("pgbench", "-iq", herd.app_dsn()), check=True, capture_output=True)
-        print(f"\nSwitchovers under pgbench -S with TLS, s; median (range) of {runs} runs")
-        print(f"{'sessions':<10}{'longest wait of any':>24}{'direct client is down':>24}{'difference':>24}{'as many direct logins':>24}")
-        for sessions in (50, 500):
-            waits, downs = zip(*(one_switchover(herd, sessions) for _ in range(runs)), strict=True)
-            columns = [list(waits), list(downs), [wait - down for wait, down in zip(waits, downs, strict=True)],
-                       [direct_logins(herd, sessions)]]
-            print(f"{sessions:<10}" + "".join(f"{spread(column, 2):>24}" for column in columns), flush=True)
+def switchovers(runs: int, most: int) -> None:
+    with cluster(members=3, parameters={"max_connections": most + 50}, gateway={"max_clients": most + 50}) as herd:
+        idle_memory(herd, min(most, 500))
+        subprocess.run(tool("pgbench", "-iq", "-s10", herd.app_dsn()), check=True, capture_output=True)
+        print(f"\nSwitchovers under 100 transactions a second with TLS, s; median (range) of {runs} runs")
+        print(f"{'sessions':<22}{'slowest statement':>24}{'whole switchover':>24}")
+        for sessions, report in ((1, False), (10, True), (100, False), (most, False)):
+            columns = zip(*(one_switchover(herd, sessions, report) for _ in range(runs)), strict=True)
+            title = f"{sessions}, beside a report" if report else str(sessions)
+            print(f"{title:<22}" + "".join(f"{spread(list(column), 2):>24}" for column in columns), flush=True)
 
 
 def wait_for_four_seconds(machine: Machine) -> float:
@@ -197,6 +191,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--runs", type=int, default=5)
     parser.add_argument("--seconds", type=int, default=4, help="of each run of pgbench")
+    parser.add_argument("--sessions", type=int, default=500, help="of the largest pool in a switchover")
     parser.add_argument("--only", choices=["throughput", "switchover", "host-lost"])
     options = parser.parse_args()
     if options.only in (None, "throughput") and not shutil.which("haproxy"):
@@ -205,7 +200,7 @@ def main() -> None:
         if options.only in (None, "throughput"):
             throughput(options.runs, options.seconds)
         if options.only in (None, "switchover"):
-            switchovers(options.runs)
+            switchovers(options.runs, options.sessions)
         if options.only in (None, "host-lost"):
             host_lost(options.runs)
     print(f"machine: {os.cpu_count()} cores")
