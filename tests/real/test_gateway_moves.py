@@ -73,7 +73,8 @@ def test_a_switchover_ends_the_sessions_that_use_unlogged_tables_and_a_restart_d
 
 def test_a_session_keeps_each_parameter_or_is_ended(herd, sessions):
     loader = sessions(**new_role(herd, "loader", "alter role loader set session_replication_role = replica"))
-    audited = sessions(**new_role(herd, "audited", "alter role audited set work_mem = '9MB'"))
+    audited = sessions(**new_role(herd, "audited", "alter role audited set work_mem = '9MB'",
+                                  "alter role audited set statement_timeout = '9s'"))
     scoped, unscoped = (sessions(**new_role(herd, *words)) for words in (["scoped", "alter role scoped set my.tenant = 1"], ["unscoped"]))
     herd.sql("alter role loader reset all", "alter role audited reset all", "alter role audited set log_statement = 'all'",
              "alter role scoped set my.tenant = 2", "alter role unscoped set my.tenant = 2",
@@ -83,7 +84,7 @@ def test_a_session_keeps_each_parameter_or_is_ended(herd, sessions):
     herd.switchover()
     assert '"session_replication_role" would have another value' in ending(loader)
     assert '"my.tenant" would have another value' in ending(unscoped)
-    assert [audited.value("show work_mem"), audited.value("show timezone")] == ["9MB", "Asia/Tokyo"]
+    assert [audited.value(f"show {name}") for name in ("work_mem", "statement_timeout", "timezone")] == ["9MB", "9s", "Asia/Tokyo"]
     assert scoped.value("select current_setting('my' || '.tenant')") == "1"
     wait_for("the former leader", lambda: herd.psql(f"{herd.dsn()} host=127.0.0.1 port={herd.port(former, 'port')}",
                                                     "alter system reset timezone") == "")

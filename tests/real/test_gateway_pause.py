@@ -68,7 +68,7 @@ def test_what_happens_after_a_session_was_prepared_counts(herd, sessions):
     with held_up_switchover(herd, sessions) as successor:
         wait_for("all spares", lambda: len(spares(herd, successor)) == 3)
         herd.sql("set role app; create unlogged table late as select 1; alter table altered add b int", database="app")
-        herd.configure(postgresql__parameters__work_mem="77MB")
+        herd.configure(postgresql__parameters__work_mem="77MB", postgresql__parameters__statement_timeout="77s")
         wait_for("the reload", lambda: herd.psql(f"{herd.dsn()} host=127.0.0.1 port={herd.port(successor, 'port')}",
                                                  "show work_mem") == "77MB")
         for pid in spares(herd, successor):
@@ -76,7 +76,8 @@ def test_what_happens_after_a_session_was_prepared_counts(herd, sessions):
         leaver.send(wire.query("insert into notes values ('a')"), wire.query("insert into notes values ('b')"))
         leaver.socket.shutdown(socket.SHUT_WR)
         wait_for("both rows", lambda: herd.sql("select count(*) from notes", database="app") == "2", 10)
-    assert idle.run("select setting, source from pg_settings where name = 'work_mem'") == [("78848", "configuration file")]
+    changed = idle.run("select setting, source from pg_settings where name in ('work_mem', 'statement_timeout') order by name")
+    assert changed == [("77000", "configuration file"), ("78848", "configuration file")]
     with pytest.raises(wire.ServerError, match="57P01.*unlogged"):
         idle.run("table late")
     herd.sql("drop table late", database="app")
@@ -89,7 +90,7 @@ def test_a_reader_whose_table_is_locked_puts_off_a_move_that_can_wait(herd, sess
         readers = [stack.enter_context(herd.session(kind="standby_gateway_port", application_name="reader")) for _ in range(2)]
         for reader in readers:
             wait_for("the table", lambda reader=reader: reader.value("select to_regclass('locked') is not null") == "t")
-            reader.run("prepare rows as table locked")
+            reader.rows(*(wire.parse(f"s{number}", "table locked") for number in range(1200)), wire.SYNC)
         migration = stack.enter_context(herd.session(herd.leader(), "port"))
         migration.run("begin; lock table locked")
         herd.sql("checkpoint")  # so that the standbys get the lock

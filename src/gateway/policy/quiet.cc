@@ -13,7 +13,9 @@ constexpr int kMostReleases = 5;
 void QuietMoment::update(Phase phase, const Activity& activity, Duration drain, Instant now) {
     if (const Phase before = std::exchange(phase_, phase); before != phase) {
         searching_since_ = Instant::max();
-        if (before != Phase::preparing) releases_left_ = kMostReleases;
+        // A leader that has not let the gateways prepare is in a hurry, or too old to wait for them any
+        // longer.
+        if (before != Phase::preparing) releases_left_ = phase == Phase::preparing ? kMostReleases : 0;
     }
     if (phase == Phase::stopping || activity.unprepared == 0)
         searching_since_ = std::min(searching_since_, now);

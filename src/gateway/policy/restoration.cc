@@ -35,6 +35,7 @@ constexpr auto kGiveMeaning = std::to_array<std::string_view>(
      "lc_monetary", "lc_numeric", "lc_time", "search_path", "standard_conforming_strings",
      "timezone_abbreviations", "transform_null_equals", "xmlbinary", "xmloption"});
 constexpr const char* kEncoding = "client_encoding";
+constexpr const char* kTimeout = "statement_timeout";
 constexpr const char* kNoTimeout = "SET statement_timeout = 0";  // a new backend is slow
 
 Obstacle failure(std::string detail) {
@@ -73,8 +74,7 @@ bool is_for_monitoring(const std::string& name, const Setting& before) {
 
 void Restoration::begin(const SessionState& original, const StateQuery& query, Goal goal) {
     const auto settings_of = [](const SessionState& state) {
-        return std::tie(state.settings, state.statement_timeout, state.session_user, state.role,
-                        state.libraries);
+        return std::tie(state.settings, state.session_user, state.role, state.libraries);
     };
     has_settings_ = has_settings_ && !obstacle_ && missing_statements_ == original_.missing_statements &&
                     settings_of(original) == settings_of(original_);
@@ -129,24 +129,25 @@ void Restoration::set(Batch& batch, const std::string& name, const std::string& 
 }
 
 // A failure shows in the comparison.
+void Restoration::carry_over(Batch& batch, const std::string& name) const {
+    const auto found = original_.settings.find(name);
+    if (found == original_.settings.end()) return;
+    const auto& [value, source] = found->second;
+    const bool always = source == Setting::Source::session || differing_.contains(name);
+    if (always || source == Setting::Source::custom) set(batch, name, value, always);
+}
+
 void Restoration::add_settings(Batch& batch) const {
-    const auto add = [&](const std::string& name, const Setting& setting) {
-        const bool always = setting.source == Setting::Source::session || differing_.contains(name);
-        if (always || setting.source == Setting::Source::custom || name == kEncoding)
-            set(batch, name, setting.value, always);
-    };
-    // All other values are in this encoding.
-    if (const auto encoding = original_.settings.find(kEncoding); encoding != original_.settings.end())
-        add(encoding->first, encoding->second);
+    carry_over(batch, kEncoding);  // All other values are in this encoding.
     for (const auto& [name, setting] : original_.settings)
-        if (name != kEncoding) add(name, setting);
+        if (name != kEncoding && name != kTimeout) carry_over(batch, name);
     // Last, because the new role may lack the right to change some setting.
     set(batch, "session_authorization", original_.session_user, false);
     set(batch, "role", original_.role, false);
 }
 
 void Restoration::restore_timeout(Batch& batch) const {
-    set(batch.command("RESET statement_timeout"), "statement_timeout", original_.statement_timeout, false);
+    carry_over(batch.command("RESET statement_timeout").end_step(), kTimeout);
 }
 
 std::optional<Batch> Restoration::next_query() const {
@@ -221,7 +222,6 @@ std::optional<Obstacle> Restoration::compare_settings(const Batch& answered) {
     for (const auto& [name, setting] : copy->settings)
         if (setting.source == Setting::Source::custom && !original_.settings.contains(name))
             return other_value(name);
-    if (copy->statement_timeout != original_.statement_timeout) return other_value("statement_timeout");
     if (copy->session_user != original_.session_user || copy->role != original_.role)
         return other_value("role");
     unlogged_epoch_ = copy->unlogged_epoch;

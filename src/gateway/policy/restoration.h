@@ -38,6 +38,7 @@ class Restoration {
     bool is_needed(Stage stage) const;
     void advance_to(Stage stage);
     void set(Batch& batch, const std::string& name, const std::string& value, bool always) const;
+    void carry_over(Batch& batch, const std::string& name) const;
     void add_settings(Batch& batch) const;
     void restore_timeout(Batch& batch) const;
     std::optional<Obstacle> check(const Batch& answered);

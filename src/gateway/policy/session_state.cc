@@ -40,6 +40,10 @@ UNION ALL SELECT 'temporary_object', '', '', '' WHERE EXISTS (
  SELECT FROM pg_catalog.pg_depend WHERE refclassid = '2615' AND refobjid = pg_catalog.pg_my_temp_schema()
  UNION ALL SELECT FROM pg_catalog.pg_get_replication_slots() WHERE temporary AND active_pid = pg_catalog.pg_backend_pid()))";
 
+constexpr std::string_view kTimeoutQuery =
+    "SELECT 'setting', name, setting, source FROM pg_catalog.pg_show_all_settings() WHERE name = "
+    "'statement_timeout'";
+
 Source source_of(std::string_view name) {
     if (name == "session") return Source::session;
     if (name == "custom") return Source::custom;
@@ -59,7 +63,7 @@ StateQuery::StateQuery(const StoredCode& code, const Clues& session) {
 
 // The session's own timeout may be too short for a server that is busy with many moves.
 void StateQuery::append_to(Batch& batch) const {
-    batch.command("SHOW statement_timeout").begin({"statement_timeout = 0"}).query(kStateQuery, parameters_);
+    batch.command(kTimeoutQuery).begin({"statement_timeout = 0"}).query(kStateQuery, parameters_);
 }
 
 std::expected<SessionState, Obstacle> StateQuery::read(const Batch& answered) {
@@ -67,8 +71,7 @@ std::expected<SessionState, Obstacle> StateQuery::read(const Batch& answered) {
     if (step.error) return std::unexpected(Obstacle{SessionLoss::unreadable_state, step.error->message});
     SessionState state;
     for (const Batch::Row& row : step.rows) {
-        if (row.size() == 1) state.statement_timeout = row[0];
-        if (row.size() != 4) continue;
+        if (row.size() != 4) return std::unexpected(Obstacle{SessionLoss::unreadable_state});
         const std::string &kind = row[0], &name = row[1], &value = row[2], &detail = row[3];
         if (kind == "setting") {
             state.settings[name] = {value, source_of(detail)};

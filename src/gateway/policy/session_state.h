@@ -32,7 +32,6 @@ struct SessionState {
     };
 
     std::map<std::string, Setting> settings;
-    std::string statement_timeout;  // which is not among them
     std::string session_user;
     std::string role;
     bool may_call_set_config = true;

@@ -29,12 +29,12 @@ class StatementTrials {
     enum class Action : std::uint8_t { describe, prepare };
     // `settings`: for Batch::begin().
     StatementTrials(std::vector<Statement> statements, Action action, std::vector<std::string> settings = {})
-        : failed_(std::move(statements)),
+        : untried_(std::move(statements)),
           action_(action),
           settings_(std::move(settings)),
           contexts_{settings_} {}
 
-    bool finished() const { return failed_.empty() || timed_out_ || (contexts_.empty() && knows_contexts_); }
+    bool finished() const { return timed_out_ || (untried_.empty() && !needs_contexts()); }
     void append_to(Batch& batch) const;
     // The steps that append_to() has added come first.
     void take(std::span<const Batch::Step> steps);
@@ -48,6 +48,10 @@ class StatementTrials {
   private:
     using Context = std::vector<std::string>;  // for Batch::begin()
 
+    bool needs_contexts() const { return untried_.empty() && !failed_.empty() && !knows_contexts_; }
+    std::size_t batch_size() const;
+
+    std::vector<Statement> untried_;  // in the current context
     std::vector<Statement> failed_;
     std::vector<Statement> valid_;
     Action action_;

@@ -33,6 +33,19 @@ bool may_contain(const auto& filter, std::string_view word) {
            std::ranges::all_of(filter_bits(filter, word), [&](std::size_t bit) { return filter[bit]; });
 }
 
+using WordBuffer = std::array<char, kLongestWord>;
+
+// Advances `at` past the word that begins there.
+std::string_view take_word(std::string_view text, std::size_t& at, WordBuffer& word) {
+    std::size_t size = 0;
+    for (; at < text.size() && is_word_character(text[at]); ++at) {
+        const char c = static_cast<unsigned char>(text[at]) >= 0x80 ? '?' : text[at];
+        if (size == word.size() || (c == '?' && size > 0 && word[size - 1] == c)) continue;
+        word[size++] = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+    }
+    return {word.data(), size};
+}
+
 // `rest` follows the word DO.
 bool begins_block(std::string_view rest) {
     SqlCursor cursor(rest);
@@ -67,21 +80,25 @@ bool may_be_above_warning(std::string_view rest) {
 
 Words words_in(std::string_view text) {
     Words words;
-    for (auto at = text.begin(); (at = std::find_if(at, text.end(), is_word_character)) != text.end();) {
-        const bool escaped = at != text.begin() && at[-1] == '\\';  // "\nname" in an escape string
-        const auto end = std::find_if_not(at, text.end(), is_word_character);
-        const std::string_view word(std::exchange(at, end), end);
-        words.insert(to_lower(word.substr(0, kLongestWord)));
-        if (escaped) words.insert(to_lower(word.substr(1, kLongestWord)));
+    WordBuffer buffer;
+    for (std::size_t at = 0; at < text.size(); ++at) {
+        if (!is_word_character(text[at])) continue;
+        const bool escaped = at > 0 && text[at - 1] == '\\';  // "\nname" in an escape string
+        const std::string_view word = take_word(text, at, buffer);
+        words.emplace(word);
+        if (escaped && word.size() > 1) words.emplace(word.substr(1));
     }
     return words;
 }
 
 std::string word_for(std::string_view name) {
-    const auto end = std::find_if(name.rbegin(), name.rend(), is_word_character);
-    const std::string_view word(std::find_if_not(end, name.rend(), is_word_character).base(), end.base());
-    const bool is_ascii = std::ranges::none_of(word, [](unsigned char c) { return c >= 0x80; });
-    return is_ascii && !word.empty() && !is_digit(word.front()) ? to_lower(word) : "";
+    std::string last;
+    WordBuffer buffer;
+    for (std::size_t at = 0; at < name.size(); ++at)
+        if (is_word_character(name[at]))
+            if (const std::string_view word = take_word(name, at, buffer); !is_digit(word.front()))
+                last = word;
+    return last;
 }
 
 void Clues::add_name(std::string_view name) {
@@ -115,7 +132,7 @@ void SqlScanner::scan(std::string_view piece, bool last) {
     if (last) {
         scan_words(piece, piece.size());
         unscanned_ = {};
-        if (open_sets_ > open_updates_ && has_execute_) clues_->computed_name = true;
+        if (has_open_set_ && has_execute_) clues_->computed_name = true;
     } else if (piece.size() > 2 * kLookahead) {
         unscanned_.erase(0, scan_words(piece, piece.size() - kLookahead));
     }
@@ -127,21 +144,18 @@ std::size_t SqlScanner::scan_words(std::string_view text, std::size_t limit) {
     while (at < limit) {
         const char first = text[at];
         if (!is_word_character(first)) {
-            if (first == ';') in_update_ = false, open_updates_ += std::exchange(update_lacks_set_, false);
+            if (first == ';') in_update_ = false;
             begins_line_ = first == '\n' || (begins_line_ && is_sql_blank(first));
             if (first == '\\')
                 ++at;  // "\nSET" in an escape string
             else if (!is_sql_blank(first))
-                before_word_ = first;
+                before_that_ = std::exchange(before_word_, first);
             ++at;
             continue;
         }
-        std::array<char, kLongestWord> word;
-        std::size_t size = 0;
-        for (; at < text.size() && is_word_character(text[at]); ++at)
-            if (const char c = text[at]; size < word.size())
-                word[size++] = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-        if (!is_digit(first)) examine({word.data(), size}, text.substr(at, kLookahead));
+        WordBuffer buffer;
+        const std::string_view word = take_word(text, at, buffer);
+        if (!is_digit(first)) examine(word, text.substr(at, kLookahead));
         before_word_ = first;
         begins_line_ = false;
     }
@@ -152,11 +166,8 @@ void SqlScanner::examine(std::string_view word, std::string_view rest) {
     clues_->add_word(word);
     if (word == "set") examine_set(rest);
     if (word == "load") examine_load(rest);
-    if (word == "update" || word == "alter") {
-        in_update_ = true;
-        const bool begins = before_word_ == '\'' || before_word_ == '$' || previous_ == Word::do_;
-        if (begins && rest.starts_with(' ')) update_lacks_set_ = true;
-    }
+    if (word == "update" || word == "alter") in_update_ = true;
+    if (word == "update" && before_word_ == '\'' && rest.starts_with(' ')) builds_update_ = true;
     if (word == "function" || word == "procedure" || (word == "do" && begins_block(rest))) procedural_ = true;
     if (word == "execute" && procedural_) {
         in_update_ = false, has_execute_ = true;
@@ -189,7 +200,6 @@ void SqlScanner::examine_load(std::string_view rest) {
 }
 
 void SqlScanner::examine_set(std::string_view rest) {
-    update_lacks_set_ = false;
     if (rest.starts_with("\":")) return;  // a key in JSON
     SqlCursor cursor(rest);
     const bool local = !cursor.take_word("session") && cursor.take_word("local");
@@ -204,9 +214,9 @@ void SqlScanner::examine_set(std::string_view rest) {
     if (next == '&' || (cursor.peek() == '\0' && rest.size() == kLookahead)) clues_->computed_name = true;
     const bool begins_a_string = std::string_view("'\"$;").contains(before_word_);
     const bool open = name.empty() || name.contains('.') || name.contains('$') || next == '\'' || next == '%';
-    if (!begins_a_string || !open) return;
-    if (previous_ == Word::runs_string && has_execute_) clues_->computed_name = true;
-    ++open_sets_;
+    const bool is_appended = before_word_ == '\'' && before_that_ == '|';
+    if (begins_a_string && open && !(is_appended && std::exchange(builds_update_, false)))
+        has_open_set_ = true;
 }
 
 void SqlScanner::examine_set_config(std::string_view rest) {

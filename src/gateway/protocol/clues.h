@@ -16,11 +16,12 @@
 
 namespace pgherd::gateway {
 
-// In lower case, and cut to the length of an identifier.
+// In lower case, and cut to the length of an identifier. A "?" stands for other characters than ASCII, whose
+// bytes depend on the encoding.
 using Words = std::set<std::string, std::less<>>;
 Words words_in(std::string_view text);
-// The word by which SQL text mentions an object of this name. Empty if the text need not contain one, as when
-// it is in another encoding.
+// The word by which SQL text mentions an object of this name. Empty if the name has none, which stands for
+// any.
 std::string word_for(std::string_view name);
 
 class Clues {
@@ -80,14 +81,14 @@ class SqlScanner {
     bool bound_;
     bool procedural_;  // the text has a DO block or the body of a function
     std::string unscanned_;
-    char before_word_ = ';';  // the last character that is not blank
+    char before_word_ = ';';  // the last character that is not blank …
+    char before_that_ = ';';  // … and the one before it
     bool begins_line_ = true;
     Word previous_ = Word::other;
-    bool in_update_ = false;  // SET is a clause here, not a command
-    int open_updates_ = 0;    // strings that begin an UPDATE, and leave its SET to another statement
-    bool update_lacks_set_ = false;
-    bool has_execute_ = false;  // procedural code runs dynamic SQL …
-    int open_sets_ = 0;         // … and has strings with a SET whose name is not written out
+    bool in_update_ = false;      // SET is a clause here, not a command
+    bool builds_update_ = false;  // a string has begun an UPDATE, and its SET may be appended later
+    bool has_execute_ = false;    // procedural code runs dynamic SQL …
+    bool has_open_set_ = false;   // … and has a SET whose name is not written out
     bool concerns_statements_ = false;
     std::vector<std::size_t> name_parameters_;
 };

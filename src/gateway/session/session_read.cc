@@ -58,7 +58,7 @@ Session::Movable<void> Session::read_stored_code(std::vector<std::string> settin
 Session::Movable<void> Session::read_back() {
     // A move that can wait does not keep the client waiting for the locks of others.
     std::vector<std::string> settings;
-    if (order_ != Order::leave) settings.emplace_back("lock_timeout = '50ms'");
+    if (order_ != Order::leave) settings.emplace_back("lock_timeout = '10ms'");
     // An older copy may lack a function that this session has called, or a new unlogged table.
     const Instant needed = std::max(idle_since_, ordered_at_);
     // A session that has sent nothing since it was read is still the same.

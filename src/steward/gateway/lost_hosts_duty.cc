@@ -24,9 +24,11 @@ Async<Report> LostHostsDuty::attend(News& news) {
     if (!has_proxies || !self || !self->runs() || is_loopback(self->host)) co_return Report{};
     const std::set<std::string> lost =
         silence_.lost_peers(tools_.settings.agent.postgres.port, kLongestSilence);
+    const WallTime silent_since =
+        wall_now() - std::chrono::duration_cast<WallTime::duration>(kLongestSilence / 2);
     if (!lost.empty())
         for (const std::string& address : co_await proxy_addresses(*now))
-            if (lost.contains(address)) PGHERD_CO_CHECK(co_await end_sessions(address));
+            if (lost.contains(address)) PGHERD_CO_CHECK(co_await end_sessions(address, silent_since));
     co_return Report{.again = kBetweenLooks};
 }
 
@@ -42,13 +44,15 @@ asio::awaitable<std::set<std::string>> LostHostsDuty::proxy_addresses(const Situ
     co_return addresses;
 }
 
-Async<void> LostHostsDuty::end_sessions(std::string address) {
+// The host may have come back meanwhile, so later sessions are left alone.
+Async<void> LostHostsDuty::end_sessions(std::string address, WallTime silent_since) {
     const Instant deadline = after(kTermination);
     PGHERD_CO_TRY(const auto session, co_await tools_.connect("postgres", deadline));
     PGHERD_CO_TRY(const sql::Table ended,
                   co_await session->query("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE "
-                                          "client_addr = $1 AND backend_type = 'client backend'",
-                                          {address}, deadline));
+                                          "client_addr = $1 AND backend_type = 'client backend' AND "
+                                          "backend_start < $2",
+                                          {address, to_iso(silent_since)}, deadline));
     if (!ended.rows.empty())
         tools_.log.warning("lost-host",
                            fmt::format("ended {} sessions from {}, which has not responded for {}",

@@ -1,7 +1,7 @@
-// Ends the sessions of a gateway or a pooler whose host has stopped answering, and so frees their locks.
+// Ends the sessions from a member or a gateway whose host has stopped answering, and so frees their locks.
 //
 // TCP keepalives do not cover a session with data in flight, and a backend that runs a query does not notice
-// that its connection has failed. The sessions of other clients follow the server's own settings.
+// that its connection has failed. Sessions from other hosts follow the server's own settings.
 #pragma once
 
 #include <set>
@@ -22,7 +22,7 @@ class LostHostsDuty : public Duty {
 
   private:
     asio::awaitable<std::set<std::string>> proxy_addresses(const Situation& now);
-    Async<void> end_sessions(std::string address);
+    Async<void> end_sessions(std::string address, WallTime silent_since);
 
     const Tools& tools_;
     TcpSilence silence_;

@@ -25,6 +25,7 @@ TEST_F(QuietTest, AGatewayIsPreparedWhileNoSessionIsUnpreparedOrSlow) {
 }
 
 TEST_F(QuietTest, SessionsAreReleasedWhileATransactionIsSlowButNotBeyondTheDrain) {
+    at(0s, preparing, {});
     EXPECT_FALSE(at(0s, stopping, {}).is_released());
     EXPECT_TRUE(at(100ms, stopping, {.slow = 1}).is_released());
     EXPECT_FALSE(at(1s, stopping, {}).is_released());
@@ -32,11 +33,16 @@ TEST_F(QuietTest, SessionsAreReleasedWhileATransactionIsSlowButNotBeyondTheDrain
     EXPECT_FALSE(at(3s, stopping, {.slow = 1}).is_released());
 }
 
+TEST_F(QuietTest, AStopWithoutAPreparationReleasesNobody) {
+    EXPECT_FALSE(at(0s, stopping, {.slow = 1}).is_released());
+}
+
 TEST_F(QuietTest, FrequentSlowTransactionsAreWaitedFor) {
     at(0s, preparing, {.slow = 2});
     EXPECT_TRUE(at(3s, preparing, {.slow = 2}).is_prepared());
     EXPECT_FALSE(at(4s, stopping, {.slow = 2}).is_released());
-    at(9s, none, {});
+    at(8s, none, {});
+    at(9s, preparing, {});
     EXPECT_TRUE(at(10s, stopping, {.slow = 1}).is_released()) << "the next stop starts afresh";
 }
 

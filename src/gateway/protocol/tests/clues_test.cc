@@ -39,7 +39,13 @@ TEST(Clues, TellWhichFunctionsWereNotCalled) {
     EXPECT_FALSE(clues.may_have_called("other"));
     EXPECT_TRUE(clues.may_have_mentioned("other"));
     EXPECT_FALSE(clues.may_have_mentioned("another"));
-    for (const char* name : {"größe", "import 2027"}) EXPECT_TRUE(clues.may_have_mentioned(word_for(name)));
+    for (const char* name : {"größe", "import-2027"}) EXPECT_FALSE(clues.may_have_mentioned(word_for(name)));
+    SqlScanner(clues, SqlScanner::Text::query)
+        .scan(
+            "table gr\xf6\xdf"
+            "e; table \"import-2027\"",
+            true);  // LATIN1
+    for (const char* name : {"größe", "import-2027"}) EXPECT_TRUE(clues.may_have_mentioned(word_for(name)));
 }
 
 TEST(Clues, TooManyNamesCountAsComputed) {
