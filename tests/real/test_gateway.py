@@ -389,7 +389,7 @@ def test_a_gateway_that_is_told_to_stop_lets_transactions_finish(herd, sessions)
 
 
 def test_the_other_gateways_pass_cancel_requests_to_one_that_has_just_started(herd, sessions):
-    former = herd.gateways()["member-1"]
+    former = wait_for("a gateway", lambda: herd.gateways().get("member-1"))  # The previous test has stopped one.
     processes.send(former, signal.SIGTERM)
     wait_for("its goodbye", lambda: not processes.alive(former))
     client = wait_for("its return", sessions)

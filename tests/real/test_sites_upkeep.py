@@ -18,6 +18,8 @@ def reconnect(paris, lyon, row):
     """lyon has to log in again, and to verify the certificate."""
     paris.sql("select pg_terminate_backend(pid, 5000) from pg_stat_replication", f"insert into t values ({row})")
     lyon.wait_reads("select max(n) from t", str(row))
+    # Its agent may have looked between the two streams, and would refuse a switchover until it looks again.
+    wait_for("the agent to see the stream", lambda: lyon.members()[lyon.leader()]["State"] == "streaming")
 
 
 def is_refused(site, ca_file):
