@@ -128,6 +128,9 @@ def test_a_restart_of_the_primary_is_announced(with_poolers):
             leader.request("POST", "/switchover/ready", {"pooler": pooler})
         assert done.result()[0] == 200
         next(data for _, kind, data in events if kind == "handing_over" and data[kind] is None)
+    begin = time.monotonic()
+    assert leader.request("POST", "/restart", {})[0] == 200
+    assert time.monotonic() - begin >= 3, "what the poolers said about one stop does not count for the next"
     assert with_poolers.wait_healthy() is leader
 
 

@@ -1,7 +1,6 @@
 #include "agent/brain/requests.h"
 
 #include <algorithm>
-#include <ranges>
 #include <utility>
 
 #include <fmt/format.h>
@@ -41,7 +40,8 @@ Requests::Requests(AgentState& state, StoreMirror& mirror, Instance& instance, C
 
 void Requests::step() {
     switchovers_.step();
-    forget_poolers();
+    // Poolers pause for as long as this member announces a stop, so their answers count for no later one.
+    if (!state_.published.handing_over) poolers_that_hold_.clear();
     forget_gateways();
     look_at_restored();
     if (instance_.running()) return;
@@ -128,25 +128,9 @@ void Requests::write_checked_config(std::string text, Expectation expect, Answer
 void Requests::pooler_holds(const MemberName& member, Answer answer) {
     if (!state_.leads()) return answer({409, "this member does not lead", Reason::not_leader});
     if (!mirror_.view()->member(member)) return answer({404, "no such member: " + member.text()});
-    poolers_that_hold_[member] = clock_.now();
+    poolers_that_hold_.insert(member);
     answer({200, "noted"});
     changed_();
-}
-
-// What a pooler has said is about one handover or restart. It may have heard of that a moment before this
-// agent has.
-void Requests::forget_poolers() {
-    const auto view = mirror_.view();
-    const bool planned = asked_.to_restart || state_.seen.asked.to_end || (view && view->failover) ||
-                         state_.upgrade_holds() ||
-                         (state_.seen.config.site && !state_.seen.config.site->leaving.empty());
-    if (planned) return;
-    std::erase_if(poolers_that_hold_, [&](const auto& entry) { return clock_.now() - entry.second > 2s; });
-}
-
-std::set<MemberName> Requests::poolers_that_hold() const {
-    const auto names = std::views::keys(poolers_that_hold_);
-    return {names.begin(), names.end()};
 }
 
 // --- gateways

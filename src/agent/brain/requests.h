@@ -76,7 +76,7 @@ class Requests : public Commands {
     void asked_by_candidate(Then answer) override;
     void look_anew(Then answer) override;
 
-    std::set<MemberName> poolers_that_hold() const;
+    const std::set<MemberName>& poolers_that_hold() const { return poolers_that_hold_; }
     bool steward_has_left() const { return steward_has_left_; }
     std::optional<MemberName> failsafe_leader() const { return failsafe_leader_; }
     Instant failsafe_leader_until() const { return failsafe_leader_until_; }
@@ -94,7 +94,6 @@ class Requests : public Commands {
     bool meets_conditions(const RestartRequest& request) const;
     void ask_restart(const RestartRequest& request, Answer answer);
     void look_at_schedule();
-    void forget_poolers();
     void forget_gateways();
     void write_config(JsonObject document, Expectation expect, Answer answer);
     void write_checked_config(std::string text, Expectation expect, Answer answer);
@@ -109,7 +108,7 @@ class Requests : public Commands {
     ha::Asked asked_;
     std::optional<Restart> restart_;  // that was asked for
     std::optional<Restored> restored_;
-    std::map<MemberName, Instant> poolers_that_hold_;   // and since when
+    std::set<MemberName> poolers_that_hold_;
     std::map<std::string, std::string> order_secrets_;  // by id, until the steward takes them
     bool steward_has_left_ = false;
     bool led_ = false;  // no other member has led since this one did
