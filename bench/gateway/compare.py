@@ -1,37 +1,33 @@
-"""The gateway beside a direct connection, PgBouncer in both modes and HAProxy, in one run. See docs/benchmarks.md."""
+"""The gateway beside a direct connection, PgBouncer, HAProxy, and Patroni behind HAProxy, in one run. See docs/benchmarks.md."""
 import argparse
 import contextlib
 import functools
 import os
 import pathlib
 import re
-import shutil
-import signal
-import socket
+import resource
 import statistics
 import subprocess
-import sys
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Mapping
 
-from herdtest import libpq, paths, programs, wire
+import peers
+import pool
+
+from herdtest import libpq, paths, programs
 from herdtest.gateways import GatewayHerd, cluster
 from herdtest.machines import Machine, rendered_machines, settled_leader
-from herdtest.waiting import wait_for
+from herdtest.member import PASSWORDS
+from herdtest.net import Loopback
+from herdtest.waiting import meanwhile, wait_for
 
 RENDERED_TTL = 8
 COPIED_ROWS = 1_000_000
-HAPROXY = """
-defaults
-    mode tcp
-    timeout connect 5s
-    timeout client 1h
-    timeout server 1h
-listen primary
-    bind 127.0.0.1:{port}
-    server primary 127.0.0.1:{server}
-"""
+SPARE_CONNECTIONS = 50
+BUFFERED_BLOCKS = """select relfilenode, relblocknumber from pg_buffercache
+    where reldatabase = (select oid from pg_database where datname = current_database()) and relforknumber = 0
+    and relfilenode in (pg_relation_filenode('pgbench_accounts'), pg_relation_filenode('pgbench_accounts_pkey'))"""
 
 
 def spread(values: list[float], digits: int = 0) -> str:
@@ -40,6 +36,10 @@ def spread(values: list[float], digits: int = 0) -> str:
 
 def tool(name: str, *words: str) -> list[str]:
     return [os.path.join(paths.postgres_bin(), name), *words]
+
+
+def fill(dsn: str, scale: int) -> None:
+    subprocess.run(tool("pgbench", "-iq", f"-s{scale}", dsn), check=True, capture_output=True)
 
 
 def pgbench(dsn: str, clients: int, seconds: int) -> float:
@@ -55,25 +55,12 @@ def copy(dsn: str, command: str, rows: pathlib.Path) -> float:
     return rows.stat().st_size / 1e6 / (time.monotonic() - began)
 
 
-@contextlib.contextmanager
-def haproxy(herd: GatewayHerd) -> Iterator[int]:
-    """It passes TLS through, so it encrypts nothing itself."""
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        port = free.getsockname()[1]
-    file = pathlib.Path(herd.parent, "haproxy.cfg")
-    file.write_text(HAPROXY.format(port=port, server=herd.port(kind="port")))
-    with subprocess.Popen(["haproxy", "-db", "-f", str(file)]) as process:
-        try:
-            yield port
-        finally:
-            process.terminate()
-
-
 def throughput(runs: int, seconds: int) -> None:
-    with cluster(pooler={"pool_size": 20}) as herd, haproxy(herd) as haproxy_port:
+    with (cluster(pooler={"pool_size": 20}) as herd,
+          peers.haproxy(Loopback(), herd.parent, [f"server primary 127.0.0.1:{herd.port(kind='port')}"]) as haproxy_port):
         ports = {"direct": herd.port(kind="port"), "gateway": herd.port(), "PgBouncer, session": herd.port(kind="pooler_port"),
                  "PgBouncer, transaction": herd.port(kind="pooler_port"), "HAProxy": haproxy_port}
-        subprocess.run(tool("pgbench", "-iq", "-s5", herd.app_dsn()), check=True, capture_output=True)
+        fill(herd.app_dsn(), 5)
         rows = pathlib.Path(herd.parent, "rows")
         rows.write_text(("x" * 99 + "\n") * COPIED_ROWS)
         herd.psql(herd.app_dsn(), "create unlogged table sink (v text)")
@@ -131,41 +118,111 @@ def longest_wait(dsn: str, over: Callable[[], bool]) -> float:
     return max(longest, time.monotonic() - last)
 
 
-def one_switchover(herd: GatewayHerd, sessions: int, report: bool) -> tuple[float, float]:
-    """The slowest statement of a pool that runs 100 transactions a second, and how long the whole switchover takes."""
-    herd.wait_for_voters()
-    log = pathlib.Path(herd.parent, "pgbench")
-    shutil.rmtree(log, ignore_errors=True)
-    log.mkdir()
-    load = tool("pgbench", "-nN", "-Mprepared", f"-c{sessions}", "-R100", "-T600", "-P1", "-l", herd.app_dsn(more="sslmode=require"))
-    with subprocess.Popen(load, cwd=log, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as process, herd.session() as other:
-        assert process.stderr
-        next(line for line in process.stderr if re.match(r"progress: .* s, [1-9]", line))
-        if report:
-            other.send(wire.query("select pg_sleep(6)"))
+def run_report(dsn: str) -> None:
+    with libpq.Connection(dsn) as connection, contextlib.suppress(libpq.Refused):  # both systems end it
+        connection.value("select pg_sleep(6)")
+
+
+def one_switchover(dsn: str, switch_over: Callable[[], object], count: int, report: bool) -> tuple[float, float, int, int]:
+    """The slowest transaction, how long the whole switchover takes, the sessions that have moved, and the errors."""
+    with pool.working(dsn, count) as sessions, meanwhile(lambda _: run_report(dsn) if report else None):
         time.sleep(2)
         began = time.monotonic()
-        herd.ctl("switchover", "--force")
+        switch_over()
         took = time.monotonic() - began
-        time.sleep(2 + sessions / 100)  # for the idle sessions
-        process.send_signal(signal.SIGALRM)  # as at the end of -T
-        errors = process.communicate()[1]
-    if process.returncode:
-        sys.exit(f"a session of pgbench ended with an error:\n{errors}")
-    transactions = [line.split() for file in log.iterdir() for line in file.read_text().splitlines()]
-    return max(int(fields[2]) - int(fields[6]) for fields in transactions) / 1e6, took  # without the lag behind the schedule
+        time.sleep(2)
+    return max(each.slowest for each in sessions), took, sum(each.has_moved() for each in sessions), sum(each.errors for each in sessions)
 
 
-def switchovers(runs: int, most: int) -> None:
-    with cluster(members=3, parameters={"max_connections": most + 50}, gateway={"max_clients": most + 50}) as herd:
-        idle_memory(herd, min(most, 500))
-        subprocess.run(tool("pgbench", "-iq", "-s10", herd.app_dsn()), check=True, capture_output=True)
-        print(f"\nSwitchovers under 100 transactions a second with TLS, s; median (range) of {runs} runs")
-        print(f"{'sessions':<22}{'slowest statement':>24}{'whole switchover':>24}")
-        for sessions, report in ((1, False), (10, True), (100, False), (most, False)):
-            columns = zip(*(one_switchover(herd, sessions, report) for _ in range(runs)), strict=True)
-            title = f"{sessions}, beside a report" if report else str(sessions)
-            print(f"{title:<22}" + "".join(f"{spread(list(column), 2):>24}" for column in columns), flush=True)
+def switchovers_of(system: str, dsn: str, settle: Callable[[], object], switch_over: Callable[[], object], runs: int,
+                   pools: Mapping[str, tuple[int, bool]]) -> dict[str, float]:
+    """Prints a row for each pool, and gives the medians of their slowest transactions."""
+    medians = {}
+    for title, (count, report) in pools.items():
+        figures = []
+        for _ in range(runs):
+            settle()
+            figures.append(one_switchover(dsn, switch_over, count, report))
+        columns = [list(column) for column in zip(*figures, strict=True)]
+        cells = (spread(column, digits) for column, digits in zip(columns, (2, 2, 0, 0), strict=True))
+        print(f"{system:<18}{title:<22}" + "".join(f"{cell:>22}" for cell in cells), flush=True)
+        medians[title] = statistics.median(columns[0])
+    return medians
+
+
+def switchovers(runs: int, counts: list[int]) -> None:
+    """The systems run one after the other, so that neither takes processor time from the other."""
+    pools = {str(count): (count, False) for count in counts} | {"10, beside a report": (10, True)}
+    connections = max(counts) + SPARE_CONNECTIONS
+    parameters = {"max_connections": connections, "shared_buffers": "128MB"}
+    with cluster(members=3, parameters=parameters, gateway={"max_clients": connections}) as herd:
+        idle_memory(herd, min(max(counts), 500))
+        fill(herd.app_dsn(), pool.SCALE)
+        herd.sql("checkpoint")
+        print(f"\nSwitchovers under {pool.RATE} transactions a second with TLS, s; median (range) of {runs} runs")
+        print("pgbench cannot reconnect, so both systems get the same small client, which runs the transaction of pgbench -N.")
+        print(f"After an error it reconnects at once, and then every {pool.RETRY_PAUSE} s; a transaction's time includes that.")
+        print("Errors are the transactions that failed at least once. The report is not counted.")
+        print(peers.describe())
+        headings = ("slowest transaction", "whole switchover", "sessions moved", "errors")
+        print(f"{'':<18}{'sessions':<22}" + "".join(f"{heading:>22}" for heading in headings))
+        ours = switchovers_of("gateway", herd.app_dsn(more="sslmode=require"), herd.wait_for_voters,
+                              lambda: herd.ctl("switchover", "--force"), runs, pools)
+    with peers.patroni_behind_haproxy(parameters, connections) as (peer, port):
+        dsn = (f"host=127.0.0.1 port={port} user=postgres dbname=postgres password={PASSWORDS['postgres']} sslmode=require"
+               " options='-c client_min_messages=error'")  # libpq would print a warning for each commit that is cut short
+        peer.client.call(lambda: fill(f"{peer.dsn()} target_session_attrs=read-write", pool.SCALE))
+        peer.wait_leader().sql("checkpoint", timeout=120)
+        theirs = peer.client.call(lambda: switchovers_of("Patroni, HAProxy", dsn, lambda: peers.wait_for_voters(peer),
+                                                         lambda: peers.switch_over(peer), runs, pools))
+    for title in pools:
+        print(f"{'gateway / Patroni':<18}{title:<22}{ours[title] / theirs[title]:>22.2f}")
+
+
+def buffered(herd: GatewayHerd, member: str) -> set[str]:
+    return set(herd.psql(herd.dsn(members=[member], more="dbname=app"), BUFFERED_BLOCKS).splitlines())
+
+
+def cool_standbys(herd: GatewayHerd, standbys: list[str]) -> None:
+    """Empties their shared buffers, and drops their tables from the kernel's cache."""
+    # A standby that restarts before it has replayed a checkpoint fills its buffers from the WAL again.
+    end = herd.sql("checkpoint", "select pg_current_wal_flush_lsn()")
+    wait_for("the standbys to replay the checkpoint",
+             lambda: herd.sql(f"select count(*) from pg_stat_replication where replay_lsn >= '{end}'") == str(len(standbys)))
+    herd.ctl("restart", "--force", "--role", "replica")
+    herd.wait_for_voters()
+    for path in (path for name in standbys for path in pathlib.Path(herd.directory, name, "data", "base").glob("*/[0-9]*")):
+        with path.open() as file:
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+def one_cold_switchover(herd: GatewayHerd, seconds: int) -> dict[str, float]:
+    old, dsn = herd.wait_for_voters(), herd.app_dsn(more="sslmode=require")
+    standbys = [name for name in herd.ports if name != old]
+    cool_standbys(herd, standbys)
+    herd.sql("select pg_prewarm('pgbench_accounts'), pg_prewarm('pgbench_accounts_pkey')", database="app")
+    rate_before = pgbench(dsn, 4, seconds)
+    hot, before = buffered(herd, old), {name: buffered(herd, name) for name in standbys}
+    began = time.monotonic()
+    herd.ctl("switchover", "--force")
+    took, new = time.monotonic() - began, herd.leader()
+    after = buffered(herd, new)
+    rate_after = pgbench(dsn, 4, seconds)
+    return {"hot blocks on the old primary": len(hot),
+            "missing on its successor before, %": 100 * len(hot - before[new]) / len(hot),
+            "missing right after the switchover, %": 100 * len(hot - after) / len(hot),
+            "reads a second before": rate_before, "reads a second after": rate_after, "whole switchover, s": took}
+
+
+def cache(runs: int, seconds: int) -> None:
+    with cluster(members=3, parameters={"shared_buffers": "1GB"}) as herd:
+        fill(herd.app_dsn(), 30)
+        herd.sql("create extension pg_buffercache", "create extension pg_prewarm", database="app")
+        figures = [one_cold_switchover(herd, seconds) for _ in range(runs)]
+    print(f"\nA switchover to a cold standby, with 1 GB of shared_buffers and pgbench at scale 30; median (range) of {runs} runs")
+    print(f"The reads are {seconds} s of pgbench -S with 4 clients, through the gateway.")
+    for name in figures[0]:
+        print(f"{name:<40}{spread([run[name] for run in figures], 1 if name.endswith(('%', ', s')) else 0):>24}")
 
 
 def wait_for_four_seconds(machine: Machine) -> float:
@@ -191,16 +248,24 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--runs", type=int, default=5)
     parser.add_argument("--seconds", type=int, default=4, help="of each run of pgbench")
-    parser.add_argument("--sessions", type=int, default=500, help="of the largest pool in a switchover")
-    parser.add_argument("--only", choices=["throughput", "switchover", "host-lost"])
+    parser.add_argument("--sessions", type=int, nargs="+", default=[1, 100, 500], metavar="COUNT",
+                        help="the sizes of the pools in a switchover (default: 1 100 500)")
+    parser.add_argument("--only", choices=["throughput", "switchover", "cache", "host-lost"])
     options = parser.parse_args()
-    if options.only in (None, "throughput") and not shutil.which("haproxy"):
-        sys.exit("HAProxy is not installed: apt install haproxy")
+    if min(options.runs, options.seconds, *options.sessions) < 1:
+        parser.error("--runs, --seconds and --sessions must be at least 1")
+    # A gateway has up to three connections for each session: the client's, the primary's and its successor's.
+    needed, limit = 3 * (max(options.sessions) + SPARE_CONNECTIONS), resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    if limit < needed:
+        parser.error(f"{max(options.sessions)} sessions need {needed} open files, but the hard limit is {limit}; raise it with ulimit -n")
+    resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
     with programs.using(**programs.parse(os.environ.get("PGHERD_PROGRAMS", ""))):
         if options.only in (None, "throughput"):
             throughput(options.runs, options.seconds)
         if options.only in (None, "switchover"):
             switchovers(options.runs, options.sessions)
+        if options.only in (None, "cache"):
+            cache(options.runs, options.seconds)
         if options.only in (None, "host-lost"):
             host_lost(options.runs)
     print(f"machine: {os.cpu_count()} cores")
