@@ -58,7 +58,7 @@ pgherd_module(NAME agent/ha PURE HOT OPTIMIZED_TESTS DEPS cluster/model agent/sy
 pgherd_module(NAME agent/health PURE DEPS lib/json cluster/model cluster/api agent/syncrep agent/ha)
 pgherd_module(NAME agent/site PURE DEPS lib/json cluster/model cluster/patroni cluster/spec cluster/api postgres/scram)
 pgherd_module(NAME agent/brain PURE HOT DEPS lib/json lib/metrics lib/ports cluster/model cluster/patroni cluster/spec cluster/history
-  cluster/api cluster/ports agent/syncrep agent/ha agent/health agent/site)
+  cluster/api cluster/ports postgres/scram agent/syncrep agent/ha agent/health agent/site)
 pgherd_module(NAME agent/ui SYNCHRONOUS DEPS lib/ports cluster/patroni)
 if(NOT PGHERD_CCACHE)
   # A compiler cache with other settings than ours may overlook the files of #embed, and keep serving an outdated page.
@@ -97,7 +97,7 @@ pgherd_module(NAME gateway/auth PURE HOT DEPS postgres/scram gateway/protocol TH
 pgherd_module(NAME gateway/session HOT DEPS lib/json lib/eventloop lib/http cluster/spec cluster/api postgres/sql gateway/protocol gateway/policy
   gateway/auth THIRD_PARTY openssl)
 pgherd_module(NAME gateway/main HOT DEPS lib/command_line lib/eventloop lib/http cluster/patroni cluster/spec cluster/api cluster/client postgres/host
-  gateway/policy gateway/session)
+  postgres/scram gateway/policy gateway/auth gateway/session)
 
 pgherd_wing(platform USES lib cluster postgres supervisor agent steward)
 pgherd_module(NAME platform/member PURE DEPS lib/json cluster/model cluster/patroni cluster/spec supervisor/plan)

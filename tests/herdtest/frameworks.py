@@ -147,13 +147,16 @@ class Applications:
 
 
 @contextlib.contextmanager
-def running(folder, *, user, password, database, address, sender_address=None, host=None, names=tuple(COMMANDS)):
+def running(folder, *, user, password, database, address, sender_address=None, host=None, names=tuple(COMMANDS), tls=True):
     """The applications, once each has run its migration and its first rounds. Their output goes to files in `folder`.
 
-    `user` must be allowed to create schemas, and the server must offer TLS, which lib/pq requires by default. Jobs and notifications are
-    sent through `sender_address`. `host` is where the applications run: anything with command(words), such as a network namespace."""
+    `user` must be allowed to create schemas, and the server must offer TLS, which lib/pq requires by default, unless `tls` is false.
+    Jobs and notifications are sent through `sender_address`. `host` is where the applications run: anything with command(words), such as a
+    network namespace."""
     sender_address = sender_address or address
     inherited = {name: value for name, value in os.environ.items() if not name.startswith("PG")}
+    if not tls:
+        inherited["PGSSLMODE"] = "disable"
     applications = Applications({**inherited, "PGUSER": user, "PGPASSWORD": password, "PGDATABASE": database,
                                  "PGHOST": address[0], "PGPORT": str(address[1]),
                                  "SENDER_HOST": sender_address[0], "SENDER_PORT": str(sender_address[1])}, host or Loopback())

@@ -25,7 +25,7 @@ create function outer_call() returns void language sql as $$ select remember('x'
 
 @pytest.fixture(scope="module")
 def herd():
-    with cluster(members=2, gateway={"drain": "1s", "threads": 2}) as herd:
+    with cluster(members=2, gateway={"drain": "1s", "linger": "0s", "threads": 2}) as herd:
         herd.sql("create role web", "grant web to app")
         with herd.session() as client:
             client.run(SCHEMA)

@@ -1,6 +1,8 @@
 """What the gateways do before the pause of a switchover, and that one session does not hold up the others."""
 import concurrent.futures
 import contextlib
+import json
+import pathlib
 import signal
 import socket
 import time
@@ -132,3 +134,77 @@ def test_a_transaction_that_needs_a_second_connection_is_not_ended(herd, session
     with meanwhile(work):
         for _ in range(2):
             herd.switchover()
+
+
+def test_a_transaction_that_becomes_slow_just_as_all_are_held_holds_up_nobody_else(herd, sessions):
+    def is_prepared():
+        return any(each["name"] == "member-1" and each["prepared"] for each in json.loads(herd.get("gateway", leader))["gateways"])
+
+    def begins_unnoticed():
+        """The gateway is stopped before it finds the transaction slow."""
+        wait_for("the preparation", is_prepared)
+        slow.run("begin")
+        processes.send(gateway, signal.SIGSTOP)
+        time.sleep(0.1)  # for a report that is on its way
+        if is_prepared():
+            return True
+        processes.send(gateway, signal.SIGCONT)
+        slow.run("commit")
+        return False
+
+    leader, gateway = herd.wait_for_voters(), herd.gateways()["member-1"]
+    slow, quick, elsewhere = sessions(), sessions(), sessions("member-2")
+    log = pathlib.Path(herd.directory, "log", f"{leader}.log")
+    seen = len(log.read_text())
+    elsewhere.run("begin")
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        switchover = threads.submit(herd.ctl, "switchover", "--force")
+        try:
+            wait_for("an unnoticed transaction", begins_unnoticed)
+            elsewhere.run("commit")
+            wait_for("the order to hold", lambda: "switchover-waits-for-poolers" in log.read_text()[seen:])
+        finally:
+            processes.send(gateway, signal.SIGCONT)
+        for _ in range(10):
+            assert quick.value("select inet_server_port()") == str(herd.port(leader, "port"))
+            time.sleep(0.05)
+        slow.run("commit")
+        switchover.result()
+    assert herd.leader() != leader and slow.value("select 1") == quick.value("select 1") == "1"
+
+
+def test_a_dry_run_names_the_sessions_that_a_switchover_then_ends(herd, sessions):
+    leader, sound = herd.wait_for_voters(), sessions()
+    herd.sql("set role app; create unlogged table staging ()", database="app")
+    herd.sql("create role expired login password 'secret'", "grant connect on database app to expired")
+    reasons = {"select pg_advisory_lock(1)": "advisory lock", "create temp table notes ()": "temporary", "table staging": "unlogged"}
+    with contextlib.ExitStack() as stack:
+        ended = {stack.enter_context(herd.session("member-2", user="expired", application_name="caf\xe9")): "authentication failed"}
+        herd.sql("alter role expired password 'other'")
+        wait_for("the standbys", lambda: herd.sql("select bool_and(replay_lsn = pg_current_wal_lsn()) from pg_stat_replication") == "t")
+        for statement, reason in reasons.items():
+            ended[client := sessions()] = reason
+            client.run(statement)
+        said = herd.ctl("switchover", "--dry-run")
+        assert "would move 1 of the gateways' sessions, and end 4" in said
+        for client, reason in ended.items():
+            [line] = [line for line in said.splitlines() if f" {client.value('select pg_backend_pid()')} |" in line]
+            assert reason in line
+        assert herd.leader() == leader and "forecast" not in herd.get("gateway")
+        wait_for("no spare", lambda: not any(spares(herd, name) for name in herd.ports if name != leader))
+        herd.switchover()
+        assert sound.value("select 1") == "1"
+        for client in ended:
+            with pytest.raises((wire.ServerError, ConnectionError)):
+                client.run("select")
+    herd.sql("drop table staging", database="app")
+
+
+def test_a_dry_run_waits_for_a_transaction_as_a_switchover_does(herd, sessions):
+    herd.wait_for_voters()
+    herd.configure(pgherd__gateway__drain="300ms")
+    try:
+        sessions().run("begin")
+        wait_for("the new limit", lambda: "had a transaction open" in herd.ctl("switchover", "--dry-run"))
+    finally:
+        herd.configure(pgherd__gateway__drain="30s")

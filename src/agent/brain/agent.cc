@@ -164,7 +164,7 @@ void Agent::observe() {
     // The whole member is shutting down, so its pooler has no clients to hold and nobody to say so.
     if (ending_ && requests_.steward_has_left()) seen.poolers_that_hold.insert(state_.config.name);
     seen.gateway_patience = state_.gateways.patience(memory_);
-    seen.preparation_patience = state_.gateways.preparation_patience(memory_);
+    seen.preparation_patience = requests_.preparation_patience(memory_);
     seen.asked = requests_.asked();
     seen.asked.to_end = ending_;
     seen.asked.to_reload = reload_.due(seen.now);

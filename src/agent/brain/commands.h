@@ -50,6 +50,9 @@ class Commands {
     // scheduled.
     virtual void switchover(FailoverRequest request, Answer answer) = 0;
     virtual void cancel_switchover(Answer answer) = 0;
+    // The gateways prepare as for a switchover, but none follows. The answer has an api::DryRunResult as its
+    // text.
+    virtual void check_switchover(MemberName candidate, Answer answer) = 0;
     // The pooler of a member holds its clients, because this leader is about to hand over or to restart.
     virtual void pooler_holds(const MemberName& member, Answer answer) = 0;
     virtual void restart(RestartRequest request, Answer answer) = 0;

@@ -16,14 +16,14 @@
 #include "lib/base/time.h"
 
 namespace pgherd {
-struct GatewayWish;
+struct Care;
 }
 
 namespace pgherd::agent {
 
 class Gateways {
   public:
-    static constexpr std::size_t kMaxGateways = 256;
+    static constexpr std::size_t kMaxGateways = 256;  // of the cluster, and of each application's user
     static constexpr std::size_t kMaxReportBytes = 16 * 1024;
     static constexpr Duration kLongestSilence = 5 * Duration(api::kGatewayReportInterval) / 2;
 
@@ -31,17 +31,25 @@ class Gateways {
         Instant heard;
         std::optional<Instant> ready_for;  // the wait that began then
         std::optional<Instant> prepared_for;
-        Instant busy_at;  // when it last reported that
+        Instant busy_at;                        // its latest report with `busy`
+        std::optional<api::Forecast> forecast;  // kept out of `report`, which everybody may read
         // A gateway may move, but reports that alternate between two addresses come from two gateways.
         std::string former_address;
         std::optional<Instant> alternated;
     };
 
-    void configure(const GatewayWish& wish);
+    void configure(const Care& care);
+    // With which an application's gateway authenticates as this user. Empty if the spec has no such login.
+    std::string password_of(const std::string& user) const;
     // `memory` is that of the latest decision. Fails if there are too many gateways.
     Status take(api::GatewayReport report, std::string host, Instant now, const ha::Memory& memory);
     void forget_silent(Instant now);
     void forget_all() { entries_.clear(); }
+
+    // A preparation that no stop follows.
+    const std::optional<ha::Preparation>& dry_run() const { return dry_run_; }
+    void begin_dry_run(MemberName successor, Instant now) { dry_run_ = {now, now, std::move(successor)}; }
+    api::DryRunResult end_dry_run();
 
     // See Observation::gateway_patience.
     Duration patience(const ha::Memory& memory) const;
@@ -51,14 +59,18 @@ class Gateways {
     bool enabled() const { return enabled_; }
     // "2 gateways with 48 clients"
     std::string summary() const;
-    // Gateways that cannot serve clients or that share a name. Empty if there are none.
+    // Gateways that cannot serve clients or that share a name. Empty if there are none. An application's
+    // gateway only causes warnings.
     std::string troubles() const;
     std::string warnings() const;
 
   private:
+    std::optional<Instant> current_preparation(const ha::Memory& memory) const;
     Duration patience_for(const Entry& entry, std::optional<Instant> since) const;
 
     std::map<std::string, Entry> entries_;
+    std::map<std::string, std::string> passwords_;  // by user
+    std::optional<ha::Preparation> dry_run_;
     bool enabled_ = false;
     Duration drain_{};
 };

@@ -176,8 +176,10 @@ Member describe_member(const AgentState& state, const ha::Memory& memory) {
     member.failsafe_votes = seen.config.failsafe_mode;
     member.handing_over = hands_over(state, memory, member.role);
     member.stopping = standby_stops(state, memory);
-    member.preparing = memory.preparation && !memory.poolers_asked && state.leads() && !member.handing_over;
-    if (memory.preparation) member.successor = memory.preparation->successor;
+    const auto& preparation = memory.preparation ? memory.preparation : state.gateways.dry_run();
+    member.preparing = preparation && !memory.poolers_asked && state.leads() && !member.handing_over;
+    member.dry_run = member.preparing && !memory.preparation;
+    if (memory.preparation || member.dry_run) member.successor = preparation->successor;
     member.crashed_lately = memory.crashed_at.has_value();
     member.leaves_former_leaders = member.knows_sites = true;
     member.operations = exclusive_operations(state);

@@ -43,6 +43,7 @@ void Requests::step() {
     // Poolers pause for as long as this member announces a stop, so their answers count for no later one.
     if (!state_.published.handing_over) poolers_that_hold_.clear();
     forget_gateways();
+    dry_run_.step();
     look_at_restored();
     if (instance_.running()) return;
     // The copy has been made.
@@ -133,7 +134,28 @@ void Requests::pooler_holds(const MemberName& member, Answer answer) {
     changed_();
 }
 
-// --- gateways
+// --- gateways, and the preparation of a stop
+
+void Requests::check_switchover(MemberName candidate, Answer answer) {
+    if (!state_.leads()) return answer({409, "this member does not lead", Reason::not_leader});
+    if (auto refusal = switchovers_.why_not({state_.config.name, candidate}))
+        return answer(std::move(*refusal));
+    dry_run_.begin(candidate, std::move(answer));
+}
+
+Duration Requests::preparation_patience(const ha::Memory& memory) const {
+    return std::max(state_.gateways.preparation_patience(memory), warm_up_patience(memory));
+}
+
+// The steward may be dead, so it gets only a moment to say that it has begun.
+Duration Requests::warm_up_patience(const ha::Memory& memory) const {
+    constexpr Duration kRoundTrip = 1s;
+    const api::DutyReport& duty = state_.steward.report.duty("warm_up");
+    const bool switches = state_.seen.cluster && state_.seen.cluster->failover && !asked_.to_restart;
+    if (!switches || duty.name.empty() || steward_has_left_ || state_.steward_is_silent()) return {};
+    if (!memory.preparation || !duty.warming) return kRoundTrip;
+    return *duty.warming ? api::kLongestWarmUp + kRoundTrip : Duration();
+}
 
 Status Requests::take_gateway_report(api::GatewayReport report, std::string host) {
     Gateways& gateways = state_.gateways;
@@ -143,9 +165,9 @@ Status Requests::take_gateway_report(api::GatewayReport report, std::string host
     if (!repeated && report.move && report.move->to == state_.config.name.text() && on_move)
         on_move(report.name, *report.move);
     PGHERD_CHECK(gateways.take(std::move(report), std::move(host), clock_.now(), memory));
-    if (memory.poolers_asked
-            ? gateways.patience(memory) != state_.seen.gateway_patience
-            : memory.preparation && gateways.preparation_patience(memory) != state_.seen.preparation_patience)
+    if (memory.poolers_asked ? gateways.patience(memory) != state_.seen.gateway_patience
+                             : (memory.preparation || gateways.dry_run()) &&
+                                   preparation_patience(memory) != state_.seen.preparation_patience)
         changed_();
     return {};
 }
@@ -369,7 +391,7 @@ void Requests::take_steward_report(api::StewardUpdate update) {
     state_.steward = std::move(update);
     state_.steward_reported = clock_.now();
     steward_has_left_ = false;
-    if (exclusive_operations(state_) != state_.published.operations) changed_();
+    if (state_.published.preparing || exclusive_operations(state_) != state_.published.operations) changed_();
 }
 
 void Requests::steward_leaves() {

@@ -12,6 +12,7 @@
 #include <string>
 
 #include "agent/brain/commands.h"
+#include "agent/brain/dry_run.h"
 #include "agent/brain/instance.h"
 #include "agent/brain/state.h"
 #include "agent/brain/store_mirror.h"
@@ -61,6 +62,7 @@ class Requests : public Commands {
         switchovers_.ask(std::move(request), std::move(answer));
     }
     void cancel_switchover(Answer answer) override { switchovers_.cancel(std::move(answer)); }
+    void check_switchover(MemberName candidate, Answer answer) override;
     void pooler_holds(const MemberName& member, Answer answer) override;
     void restart(RestartRequest request, Answer answer) override;
     void cancel_restart(Answer answer) override;
@@ -77,6 +79,8 @@ class Requests : public Commands {
     void look_anew(Then answer) override;
 
     const std::set<MemberName>& poolers_that_hold() const { return poolers_that_hold_; }
+    // See Observation::preparation_patience.
+    Duration preparation_patience(const ha::Memory& memory) const;
     bool steward_has_left() const { return steward_has_left_; }
     std::optional<MemberName> failsafe_leader() const { return failsafe_leader_; }
     Instant failsafe_leader_until() const { return failsafe_leader_until_; }
@@ -95,6 +99,7 @@ class Requests : public Commands {
     void ask_restart(const RestartRequest& request, Answer answer);
     void look_at_schedule();
     void forget_gateways();
+    Duration warm_up_patience(const ha::Memory& memory) const;
     void write_config(JsonObject document, Expectation expect, Answer answer);
     void write_checked_config(std::string text, Expectation expect, Answer answer);
 
@@ -105,6 +110,7 @@ class Requests : public Commands {
     Log& log_;
     std::function<void()> changed_;
     Switchovers switchovers_;
+    DryRun dry_run_{state_, clock_, changed_};
     ha::Asked asked_;
     std::optional<Restart> restart_;  // that was asked for
     std::optional<Restored> restored_;

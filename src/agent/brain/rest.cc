@@ -103,6 +103,7 @@ constexpr std::array kWrites{
     WriteEndpoint{"PUT", "/config", put_config},
     WriteEndpoint{"POST", "/config/check", check_config},
     WriteEndpoint{"POST", "/switchover", post_switchover},
+    WriteEndpoint{"POST", "/switchover/check", check_switchover},
     WriteEndpoint{"POST", "/failover", post_failover},
     WriteEndpoint{"DELETE", "/switchover", delete_switchover},
     WriteEndpoint{"POST", "/switchover/ready", post_switchover_ready, Caller::member},
@@ -115,7 +116,7 @@ constexpr std::array kWrites{
     WriteEndpoint{"DELETE", "/steward", delete_steward},
     WriteEndpoint{"POST", "/steward", post_steward},
     WriteEndpoint{"POST", "/steward/secret", post_steward_secret},
-    WriteEndpoint{"PUT", "/gateway", put_gateway, Caller::member},
+    WriteEndpoint{"PUT", "/gateway", put_gateway, Caller::gateway},
     WriteEndpoint{"POST", "/timeline", post_timeline},
     WriteEndpoint{"POST", "/upgrade", post_upgrade},
     WriteEndpoint{"DELETE", "/upgrade", delete_upgrade},
@@ -131,8 +132,8 @@ constexpr std::array kWrites{
 
 // A major upgrade refuses these requests. They would otherwise wait for its end, and then act on a cluster
 // that has changed since the caller saw it.
-constexpr auto kNeedServers =
-    std::to_array<std::string_view>({"/switchover", "/failover", "/restart", "/reinitialize", "/timeline"});
+constexpr auto kNeedServers = std::to_array<std::string_view>(
+    {"/switchover", "/switchover/check", "/failover", "/restart", "/reinitialize", "/timeline"});
 
 HttpResponse read(const AgentState& state, const HttpRequest& request) {
     auto endpoint = std::ranges::find(kReads, request.path, &ReadEndpoint::path);

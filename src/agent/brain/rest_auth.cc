@@ -51,21 +51,24 @@ HttpResponse refusal(int status, std::string_view text) {
     return response;
 }
 
-// Why the credentials of the request are not accepted; empty = they are.
-std::string_view refuse_credentials(const RestApiConfig& config, const HttpRequest& request) {
-    auto header = request.headers.find("authorization");
-    if (header == request.headers.end()) return "no auth header received";
-    std::string_view value = trim(header->second);
-    if (value.size() < 6 || !iequals(value.substr(0, 6), "Basic ")) return "not authenticated";
-    auto decoded = base64_decode(trim(value.substr(6)));
-    if (!decoded || !equal_in_constant_time(*decoded, config.username + ":" + config.password))
-        return "not authenticated";
-    return {};
-}
-
 std::string_view header_of(const HttpRequest& request, const char* name) {
     const auto found = request.headers.find(name);
     return found == request.headers.end() ? std::string_view() : trim(found->second);
+}
+
+// "user:password"; empty if the request has none.
+std::string basic_credentials(const HttpRequest& request) {
+    const std::string_view value = header_of(request, "authorization");
+    if (value.size() < 6 || !iequals(value.substr(0, 6), "Basic ")) return {};
+    return base64_decode(trim(value.substr(6))).value_or("");
+}
+
+// Why the credentials of the request are not accepted; empty = they are.
+std::string_view refuse_credentials(const RestApiConfig& config, const HttpRequest& request) {
+    if (!request.headers.contains("authorization")) return "no auth header received";
+    if (!equal_in_constant_time(basic_credentials(request), config.username + ":" + config.password))
+        return "not authenticated";
+    return {};
 }
 
 // A browser tells whose page has made a request. Somebody who may change something must not do so by looking
@@ -140,6 +143,12 @@ bool in_network(std::string_view address, std::string_view network) {
     return bits >= 0 && bits <= base->bits && same_prefix(*peer, *base, int(bits));
 }
 
+std::string gateway_user(const AgentState& state, const HttpRequest& request) {
+    const std::string given = basic_credentials(request);
+    const std::string user = given.substr(0, given.rfind(':')), password = state.gateways.password_of(user);
+    return !password.empty() && equal_in_constant_time(given, user + ":" + password) ? user : "";
+}
+
 std::optional<HttpResponse> refuse_access(const AgentState& state, const HttpRequest& request,
                                           Caller caller) {
     if (comes_from_another_site(request)) return refusal(403, "cross-site requests cannot make changes");
@@ -148,6 +157,7 @@ std::optional<HttpResponse> refuse_access(const AgentState& state, const HttpReq
     if (!request.encrypted && !request.from_this_machine && everybody_has_tls &&
         encryption(state.seen.config.document).required)
         return refusal(403, "changes require a TLS connection (pgherd.tls.required)");
+    if (caller == Caller::gateway && !gateway_user(state, request).empty()) return std::nullopt;
     bool has_allowlist = !config.allowlist.empty() || config.allowlist_include_members;
     bool wants_certificate = !config.tls.cert_file.empty() && config.verify_client != "none";
     if (caller == Caller::anyone && has_allowlist && !on_allowlist(state, request.peer_address))
@@ -161,7 +171,7 @@ std::optional<HttpResponse> refuse_access(const AgentState& state, const HttpReq
         return refusal(403, fmt::format("restapi.authentication is not configured, so this member must be "
                                         "addressed by IP address or as {}, not as {}",
                                         to_string(config.connect_address), header_of(request, "host")));
-    bool guarded = has_allowlist || wants_certificate || caller == Caller::member;
+    bool guarded = has_allowlist || wants_certificate || caller != Caller::anyone;
     if (!guarded && (!request.from_this_machine || is_passed_on(request)))
         return refusal(403, fmt::format("restapi.authentication is not configured, so changes are accepted "
                                         "only from this machine; the request came from {}{}",

@@ -17,12 +17,16 @@
 namespace pgherd::agent {
 
 enum class Caller {
-    anyone,  // users and their tools
-    member,  // other members and their stewards: no allowlist, and not only from this machine
+    anyone,   // users and their tools
+    member,   // other members and their stewards: no allowlist, and not only from this machine
+    gateway,  // the same, or an application's gateway
 };
 
 // Gives nothing if the caller has the right.
 std::optional<HttpResponse> refuse_access(const AgentState& state, const HttpRequest& request, Caller caller);
+
+// The PostgreSQL user as whom an application's gateway has authenticated; empty for all other callers.
+std::string gateway_user(const AgentState& state, const HttpRequest& request);
 
 // The configuration holds hashes of passwords, with which anybody could try guesses at home. They are shown
 // to callers on this machine, and to those who may change them.

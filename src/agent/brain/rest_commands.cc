@@ -231,6 +231,16 @@ void delete_switchover(WriteCall call) {
     call.commands.cancel_switchover(as_answer(std::move(call.reply)));
 }
 
+void check_switchover(WriteCall call) {
+    with_body(call, true, [&](const JsonObject& body, Reply reply) {
+        auto candidate = read_text(body, "candidate");
+        if (!candidate) return as_answer(std::move(reply))(std::move(candidate).error());
+        if (auto refused = refuse_overlap(call.state, api::OperationKind::switchover))
+            return as_answer(std::move(reply))(std::move(*refused));
+        call.commands.check_switchover(MemberName(*candidate), as_json_answer(std::move(reply)));
+    });
+}
+
 void post_switchover_ready(WriteCall call) {
     with_body(call, false, [&](const JsonObject& body, Reply reply) {
         const auto member = read_text(body, "pooler");

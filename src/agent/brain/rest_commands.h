@@ -26,6 +26,7 @@ void patch_config(WriteCall call);
 void put_config(WriteCall call);
 void check_config(WriteCall call);
 void post_switchover(WriteCall call);
+void check_switchover(WriteCall call);
 void post_failover(WriteCall call);
 void delete_switchover(WriteCall call);
 void post_switchover_ready(WriteCall call);

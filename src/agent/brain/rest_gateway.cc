@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "agent/brain/rest_auth.h"
+
 namespace pgherd::agent {
 namespace {
 
@@ -43,6 +45,12 @@ void put_gateway(WriteCall call) {
     if (!is_gateway_name(report->name))
         return call.reply(text_answer(
             400, fmt::format("\"name\" must have 1 to {} printable characters", kMaxGatewayName)));
+    report->user = gateway_user(call.state, call.request);
+    const std::string prefix = report->user + "/";
+    if (!report->user.empty() &&
+        (!report->name.starts_with(prefix) || report->name.find('/', prefix.size()) != std::string::npos))
+        return call.reply(
+            text_answer(400, fmt::format(R"("name" must be "{}" and a name without a slash)", prefix)));
     const api::GatewayAnswer answer{.peers = call.state.gateways.peers_of(report->name),
                                     .login = call.state.steward.report.duty("pooler_login").login};
     const Status taken = call.commands.take_gateway_report(std::move(*report), call.request.peer_address);

@@ -52,7 +52,7 @@ struct AgentState {
     Histogram renewals;                                // of the lease, by the store
     Histogram observations;                            // of PostgreSQL
     health::CommitWatch commits;
-    // What the steward beside this agent has last told of itself. No rule depends on it.
+    // What the steward beside this agent has last told of itself. It has no say in who leads.
     api::StewardUpdate steward;
     std::optional<Instant> steward_reported;
     // It counts as running until the steward lists it (gate.h).

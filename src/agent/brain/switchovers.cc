@@ -105,6 +105,10 @@ bool Switchovers::synchronous_soon(const FailoverRequest& request) const {
     });
 }
 
+std::optional<CommandAnswer> Switchovers::why_not(const FailoverRequest& request) const {
+    return refuse(request).or_else([&] { return lacks_synchronous(request); });
+}
+
 void Switchovers::ask(FailoverRequest request, Answer answer) {
     early_.push_back({std::move(request), clock_.now() + kSynchronousSoon, std::move(answer)});
     if (begin(early_.back())) early_.pop_back();

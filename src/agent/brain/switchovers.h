@@ -22,6 +22,8 @@ class Switchovers {
     void ask(FailoverRequest request, Answer answer);
     // Calls a scheduled one off.
     void cancel(Answer answer);
+    // Why ask() would refuse this request now.
+    std::optional<CommandAnswer> why_not(const FailoverRequest& request) const;
     // Called before every decision of the agent: answers those whose outcome is known.
     void step();
 

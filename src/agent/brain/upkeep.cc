@@ -45,7 +45,7 @@ void Agent::apply_config() {
     state_.seen.config = *view->config;
     const Care care = read_care(view->config->document).value_or(Care{});
     state_.seen.pooler_patience = pooler_patience(care);
-    state_.gateways.configure(care.gateway);
+    state_.gateways.configure(care);
     sites_.configure(view->config->document);
     state_.seen.replaces_silent_leaders = care.failover == FailoverPolicy::quorum;
     lease_.configure(view->config->ttl, view->config->loop_wait, view->config->pause);

@@ -67,7 +67,7 @@ bool has_damage(const Facts& f, const MemberName& name) {
     return member && is_damaged(member->tags);
 }
 
-// The gateways have prepared their sessions on it.
+// Whether the former leader has named this member as its successor, so that sessions are prepared there.
 bool is_expected(const Facts& f, const MemberName& name) {
     return std::ranges::any_of(f.view.members,
                                [&](const auto& entry) { return entry.second.successor == name; });

@@ -116,9 +116,9 @@ constexpr Rule kLeader[] = {
      }},
 
     {"gateways-prepare-switchover",
-     "A switchover is due, and another member can take over. While clients are still served, the gateways "
-     "copy "
-     "their sessions to the likely successor and wait for slow transactions.",
+     "A switchover is due, and another member can take over. While clients are still served, the "
+     "likely successor's cache is warmed, and the gateways copy their sessions there and wait for slow "
+     "transactions.",
      "Waiting for gateways", false,
      [](const Facts& f) {
          return request(f) && f.gateways_prepare &&
@@ -137,8 +137,7 @@ constexpr Rule kLeader[] = {
 
     {"switchover-waits-for-poolers",
      "A switchover is due, and another member can take over. The poolers and gateways first get a moment to "
-     "finish "
-     "transactions and pause their clients.",
+     "finish transactions and pause their clients.",
      "A planned switchover", false,
      [](const Facts& f) {
          const bool begun = f.memory.poolers_asked.has_value();

@@ -4,6 +4,7 @@
 #include "agent/health/judgement.h"
 #include "agent/health/risky_steps.h"
 #include "agent/health/verdict.h"
+#include "cli/ctl/dry_run_text.h"
 #include "cli/ctl/operations.h"
 #include "cli/ctl/verb.h"
 #include "cluster/api/gateway_report.h"
@@ -23,6 +24,7 @@ struct SwitchoverOptions {
     std::string candidate;
     std::string scheduled;
     bool force = false;
+    bool dry_run = false;
 
     std::string_view action() const { return failover ? "failover" : "switchover"; }
 };
@@ -118,12 +120,13 @@ std::string request_body(const SwitchoverOptions& options, const std::optional<W
 }
 
 // The member answers when the switchover is over. It gives up after two loops, or 20 s if that is more,
-// counted from when the gateways have prepared.
+// counted from the end of the preparation.
 Duration patience(const ClusterView& view) {
     Duration loop_wait = view.config ? view.config->loop_wait : Duration(std::chrono::seconds(10));
     const GatewayWish gateway =
         view.config ? read_care(view.config->document).value_or(Care()).gateway : GatewayWish();
-    const Duration preparation = gateway.enabled ? gateway.drain + api::kGatewayOvertime : Duration();
+    const Duration preparation =
+        std::max<Duration>(gateway.drain + api::kGatewayOvertime, api::kLongestWarmUp);
     return 2 * std::max<Duration>(loop_wait, std::chrono::seconds(10)) + std::chrono::seconds(10) +
            preparation;
 }
@@ -217,13 +220,28 @@ void warn_of_unlogged_tables(Context& context, const ClusterView& view) {
     if (report && !report->duty("durability").unlogged.empty())
         context.terminal.complain(
             fmt::format("Warning: the switchover empties the unlogged tables in these databases: {}. The "
-                        "gateway ends the "
-                        "sessions that use them.",
+                        "gateway ends the sessions that use them.",
                         join(report->duty("durability").unlogged, ", ")));
+}
+
+Status dry_run(Context& context, const ClusterView& view, SwitchoverOptions options) {
+    if (!options.scheduled.empty()) return invalid("--dry-run and --scheduled cannot be used together");
+    options.force = true;
+    PGHERD_CHECK(complete(context, view, options));
+    const Member* leader = view.leader_member();
+    if (!leader) return fail("the leader has no member record in the store");
+    const auto reply = context.remote.call(
+        *leader, {"POST", "switchover/check", request_body(options, std::nullopt), patience(view)});
+    if (reply && reply->status == 501) return fail("the leader runs a release that has no dry run");
+    PGHERD_TRY(const auto result, api::accepted_as<api::DryRunResult>(reply));
+    warn_of_unlogged_tables(context, view);
+    context.terminal.print(dry_run_text(options.leader, result));
+    return {};
 }
 
 Status change_leader(Context& context, SwitchoverOptions options) {
     PGHERD_TRY(auto loaded, context.remote.load());
+    if (options.dry_run) return dry_run(context, loaded.view, std::move(options));
     context.terminal.print("Current cluster topology\n");
     show_list(context, loaded.view);
     PGHERD_CHECK(complete(context, loaded.view, options));
@@ -257,6 +275,7 @@ void add_switchover(CommandLine& line) {
         line.verb("switchover", "Make another member the leader without data loss, now or at a given time");
     verb.text("--leader,--primary", options->leader, "The current leader, as a safeguard", "MEMBER");
     verb.text("--scheduled", options->scheduled, "A time with time zone, or now", "TIME");
+    verb.flag("--dry-run", options->dry_run, "Only list the sessions that would be ended, and why");
     verb.examples(
         "  pgherd ctl switchover                                                           asks for the "
         "candidate and the time\n"

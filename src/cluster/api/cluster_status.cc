@@ -50,6 +50,7 @@ ClusterMember list(const ClusterView& view, const DynamicConfig& config, const M
         .stopping = member.stopping,
         .preparing = member.preparing,
         .successor = member.successor.text(),
+        .dry_run = member.dry_run,
         .positions = {.received = {member.receive_lsn, listing.receive_lag},
                       .replayed = {member.replay_lsn, listing.replay_lag},
                       .furthest = {member.xlog_location, listing.lag}}};
@@ -99,6 +100,7 @@ void fields(Codec& codec, ClusterMember& member) {
     codec.field("stopping", member.stopping);
     codec.field("preparing", member.preparing);
     codec.field("successor", member.successor);
+    codec.field("dry_run", member.dry_run);
     if (!member.leads()) fields(codec, member.positions);
 }
 

@@ -43,6 +43,7 @@ struct ClusterMember {
     bool stopping = false;   // a standby that is about to stop in order
     bool preparing = false;  // a primary whose gateways prepare for its stop
     std::string successor;   // that it expects
+    bool dry_run = false;    // no stop will follow
     Positions positions;     // of a member that does not lead
 
     bool leads() const { return role == ListedRole::leader || role == ListedRole::standby_leader; }

@@ -56,8 +56,24 @@ void fields(Codec& codec, GatewayMove& move) {
     codec.always("sessions", move.sessions);
 }
 
+void fields(Codec& codec, BlockedSession& session) {
+    codec.always("user", session.user);
+    codec.always("database", session.database);
+    codec.always("address", session.address);
+    codec.always("application", session.application);
+    codec.always("pid", session.pid);
+    codec.always("cause", session.cause);
+    codec.field("detail", session.detail);
+}
+
+void fields(Codec& codec, Forecast& forecast) {
+    codec.always("sessions", forecast.sessions);
+    codec.always("examples", forecast.examples);
+}
+
 void fields(Codec& codec, GatewayReport& report) {
     codec.always("name", report.name);
+    codec.field("user", report.user);
     codec.always("port", report.port);
     codec.field("ready", report.ready);
     codec.field("prepared", report.prepared);
@@ -73,6 +89,12 @@ void fields(Codec& codec, GatewayReport& report) {
     codec.always("canceled_commits", report.canceled_commits);
     codec.always("sessions", report.sessions);
     codec.field("move", report.move);
+    codec.field("forecast", report.forecast);
+}
+
+void fields(Codec& codec, DryRunResult& result) {
+    codec.always("successor", result.successor);
+    codec.always("gateways", result.gateways);
 }
 
 void fields(Codec& codec, ListedGateway& gateway) {
@@ -89,6 +111,7 @@ void fields(Codec& codec, GatewayPeer& peer) {
     codec.always("host", peer.host);
     codec.always("port", peer.port);
     codec.always("listens", peer.listens);
+    codec.field("user", peer.user);
 }
 
 void fields(Codec& codec, GatewayAnswer& answer) {

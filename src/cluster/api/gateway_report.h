@@ -21,6 +21,10 @@ inline constexpr std::chrono::seconds kGatewayReportInterval{15};
 // How much longer than `drain` a stop, or its preparation, waits for a gateway that keeps reporting `busy`.
 inline constexpr std::chrono::seconds kGatewayOvertime{15};
 
+// An application's gateway has no credentials for the REST API. It authenticates as its PostgreSQL user, with
+// the derived_password() for this purpose of that user's SCRAM ServerKey.
+inline constexpr std::string_view kGatewayReportPurpose = "gateway report";
+
 // Why a gateway ended a session instead of moving it.
 enum class SessionLoss : std::uint8_t {
     transaction,
@@ -57,9 +61,31 @@ struct GatewayMove {
     bool operator==(const GatewayMove&) const = default;
 };
 
+// A session that a switchover would end.
+struct BlockedSession {
+    std::string user;
+    std::string database;
+    std::string address;
+    std::string application;
+    std::uint32_t pid = 0;
+    std::string cause;  // a SessionLoss
+    std::string detail;
+    bool operator==(const BlockedSession&) const = default;
+};
+
+// What a dry run has found in one gateway.
+struct Forecast {
+    static constexpr std::size_t kMostExamples = 20;
+    SessionCounts sessions;
+    std::vector<BlockedSession> examples;
+    bool operator==(const Forecast&) const = default;
+};
+
 struct GatewayReport {
     std::string name;
-    std::uint16_t port = 0;  // for the primary; other gateways forward cancel requests there
+    std::string user;  // of an application's gateway; the agent sets it
+    // For the primary; other gateways forward cancel requests there. 0: it accepts no connections from them.
+    std::uint16_t port = 0;
     // The gateway knows that the recipient is about to stop, and has no session left to wait for.
     bool ready = false;
     // It knows that the recipient is preparing a stop, and could hold all sessions at once. Absent: it is of
@@ -80,7 +106,8 @@ struct GatewayReport {
     std::uint64_t refused_logins = 0;
     std::uint64_t canceled_commits = 0;  // whose wait for the standbys was canceled
     SessionCounts sessions;
-    std::optional<GatewayMove> move;  // the latest
+    std::optional<GatewayMove> move;   // the latest
+    std::optional<Forecast> forecast;  // during a dry run
 
     bool operator==(const GatewayReport&) const = default;
 };
@@ -94,11 +121,18 @@ struct GatewayList {
     std::vector<ListedGateway> gateways;
 };
 
+// POST /switchover/check.
+struct DryRunResult {
+    std::string successor;
+    std::map<std::string, std::optional<Forecast>> gateways;  // null: it has not answered in time
+};
+
 struct GatewayPeer {
     std::string name;
     std::string host;  // from which its report came
     std::uint16_t port = 0;
     bool listens = false;
+    std::string user = {};
 };
 
 struct GatewayAnswer {
@@ -108,7 +142,10 @@ struct GatewayAnswer {
 
 void fields(Codec& codec, SessionCounts& counts);
 void fields(Codec& codec, GatewayMove& move);
+void fields(Codec& codec, BlockedSession& session);
+void fields(Codec& codec, Forecast& forecast);
 void fields(Codec& codec, GatewayReport& report);
+void fields(Codec& codec, DryRunResult& result);
 void fields(Codec& codec, ListedGateway& gateway);
 void fields(Codec& codec, GatewayList& list);
 void fields(Codec& codec, GatewayPeer& peer);

@@ -32,6 +32,7 @@ void detail_fields(Codec& codec, DutyReport& duty) {
     codec.field("files", duty.files);
     codec.field("copy", duty.copy);
     codec.field("unlogged", duty.unlogged);
+    codec.field("warming", duty.warming);
     codec.field("upgrade_to", duty.upgrade_to);
     codec.field("latest", duty.latest);
     codec.field("users", duty.users);

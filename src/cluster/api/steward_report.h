@@ -60,6 +60,9 @@ struct Verification {
     std::string text;
 };
 
+// How long the duty warm_up may take.
+inline constexpr std::chrono::seconds kLongestWarmUp{10};
+
 struct DutyReport {
     std::string name;
     DutyState state = DutyState::starting;
@@ -99,6 +102,9 @@ struct DutyReport {
     std::optional<bool> prepared_statements;
     // pooler_login
     std::string login;  // the role that has the current password
+    // warm_up: whether the successor's cache is still being loaded; absent unless a switchover is being
+    // prepared
+    std::optional<bool> warming;
     // import
     std::optional<ImportStatus> import;
 

@@ -114,6 +114,7 @@ struct Member {
     // expects this member to take over.
     bool preparing = false;
     MemberName successor;
+    bool dry_run = false;  // pgherd's own key: no stop will follow that preparation
     // pgherd's own key: a process of its primary has crashed in the last minutes, and the cluster has failed
     // over for such a crash.
     bool crashed_lately = false;

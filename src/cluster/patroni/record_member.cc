@@ -202,6 +202,7 @@ Result<Member> parse_member(const MemberName& name, std::string_view value) {
     fields.flag("handing_over", member.handing_over);
     fields.flag("stopping", member.stopping);
     fields.flag("preparing", member.preparing);
+    fields.flag("dry_run", member.dry_run);
     fields.take("successor", [&](const Json& name) {
         if (name.is_string()) member.successor = MemberName(std::string(name.get_string()));
         return name.is_string();
@@ -276,6 +277,7 @@ std::string write_member(const Member& member) {
     if (member.handing_over) object["handing_over"] = true;
     if (member.stopping) object["stopping"] = true;
     if (member.preparing) object["preparing"] = true;
+    if (member.dry_run) object["dry_run"] = true;
     if (!member.successor.empty()) object["successor"] = member.successor.text();
     if (member.crashed_lately) object["crashed_lately"] = true;
     if (member.tls) object["tls"] = *member.tls;

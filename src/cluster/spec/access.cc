@@ -54,6 +54,11 @@ bool is_pgbouncer_charm(const Section& user) {
 
 }  // namespace
 
+bool is_single_address(std::string_view place) {
+    const std::string address(place.substr(0, place.find('/')));
+    return address_bits(address) && place_in_hba(place) == place_in_hba(address);
+}
+
 bool is_place(std::string_view text) {
     return !place_in_hba(text).empty();
 }

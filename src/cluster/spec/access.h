@@ -35,6 +35,8 @@ Encryption encryption(const JsonObject& config);
 // Whether this is a network (10.0.0.0/8), an address, or a host name as pg_hba.conf knows them. A line with
 // anything else would keep PostgreSQL from starting.
 bool is_place(std::string_view text);
+// Neither a host name nor a network with several addresses.
+bool is_single_address(std::string_view place);
 
 // Whether pg_hba.conf can name the user.
 bool has_plain_name(std::string_view user);

@@ -65,10 +65,11 @@ struct PoolerWish {
 
 struct GatewayWish {
     bool enabled = false;
-    int max_clients = 1000;                    // of one gateway
-    int max_logins = 500;                      // connections that have not authenticated yet
-    Duration hold = std::chrono::seconds(60);  // how long a client waits for a server
-    Duration drain = std::chrono::seconds(3);  // how long a planned stop waits for open transactions
+    int max_clients = 1000;                      // of one gateway
+    int max_logins = 500;                        // connections that have not authenticated yet
+    Duration hold = std::chrono::seconds(60);    // how long a client waits for a server
+    Duration drain = std::chrono::seconds(3);    // how long a planned stop waits for open transactions
+    Duration linger = std::chrono::seconds(10);  // how long a stopping gateway still serves its sessions
     std::int64_t max_lag = std::int64_t{16} * 1024 * 1024;  // bytes, of a standby that gets readers
     int threads = 0;                                        // 0 = from the cores
     bool operator==(const GatewayWish&) const = default;

@@ -31,10 +31,7 @@ void doubt_reference(ClusterDocument& document, const std::string& key, const st
 // The members' addresses are not known here, but so few single addresses cannot be all of them and a client.
 bool leaves_out_gateways(const std::vector<std::string>& from, int members) {
     const auto is_remote_host = [](const std::string& place) {
-        const bool single = !place.contains('/') || place.ends_with(place.contains(':') ? "/128" : "/32");
-        const bool numeric =
-            place.contains(':') || place.find_first_not_of("0123456789./") == std::string::npos;
-        return single && numeric && !place.starts_with("127.") && !place.starts_with("::1");
+        return is_single_address(place) && !place.starts_with("127.") && !place.starts_with("::1");
     };
     return !from.empty() && std::cmp_less(from.size(), std::max(members, 2)) &&
            std::ranges::all_of(from, is_remote_host);

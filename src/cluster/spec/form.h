@@ -117,6 +117,9 @@ void form(auto& show, GatewayWish& gateway) {
          Range{1, 100000});
     show("hold", gateway.hold, "How long a client waits for a primary before it gets an error.");
     show("drain", gateway.drain, "How long a switchover or a restart waits for open transactions to finish.");
+    show("linger", gateway.linger,
+         "How long a gateway that is stopping still serves its open sessions, so that pools can replace "
+         "them.");
     show("max_lag", Bytes{gateway.max_lag},
          "The maximum replication lag of a standby that receives sessions from the read-only port.");
     show("threads", gateway.threads,

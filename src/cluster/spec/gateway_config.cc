@@ -22,7 +22,9 @@ void each_text(auto& config, const auto& show) {
     show("rest_cert_file", config.ctl.tls.cert_file);
     show("rest_key_file", config.ctl.tls.key_file);
     show("login", config.login);
+    show("user", config.user);
     show("password_file", config.password_file);
+    show("database", config.database);
     show("cert_file", config.cert_file);
     show("key_file", config.key_file);
     show("sslmode", config.sslmode);
@@ -30,7 +32,7 @@ void each_text(auto& config, const auto& show) {
 }
 
 void refuse_unknown_gateway_keys(const Section& top, const GatewayConfig& config) {
-    std::vector<std::string_view> known{"listen", "standby_listen", "members", "rest_verify"};
+    std::vector<std::string_view> known{"listen", "standby_listen", "members", "rest_verify", "other_users"};
     each_text(config, [&](std::string_view key, const std::string&) { known.push_back(key); });
     for (const auto& entry : top.object()) {
         const std::string_view key = entry.key();
@@ -44,6 +46,9 @@ void refuse_unknown_gateway_keys(const Section& top, const GatewayConfig& config
 void check_gateway_config(const Section& top, const GatewayConfig& config) {
     for (const std::string_view key : {"listen", "members", "password_file"})
         if (!top.has(key)) top.mistake(key, "is required");
+    if (top.has("other_users") && config.user.empty()) top.mistake("other_users", "requires user");
+    for (const std::string_view key : {"login", "rest_username", "rest_password_file"})
+        if (top.has(key) && !config.user.empty()) top.mistake(key, "cannot be used together with user");
     if (top.has("members") && config.members.empty()) top.mistake("members", "must not be empty");
     for (const std::string& url : config.members)
         if (!url.starts_with("http://") && !url.starts_with("https://"))
@@ -67,6 +72,7 @@ Result<GatewayConfig> read_gateway_config(std::string_view yaml, const std::stri
     top.read("listen", config.listen, kGatewayPort);
     top.read("standby_listen", config.standby_listen, kGatewayPort + 1);
     top.read_list_or_text("members", config.members);
+    top.read("other_users", config.other_users);
     top.read_choice("sslmode", config.sslmode,
                     {"disable", "allow", "prefer", "require", "verify-ca", "verify-full"});
     std::string verify = "full";

@@ -4,6 +4,7 @@
 // file holds no secret. Limits and timeouts are in the section `gateway` of the cluster spec.
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,6 +26,11 @@ struct GatewayConfig {
     // The poolers' login, with which it reads password hashes and pg_hba.conf.
     std::string login = "pgherd_pooler_1";
     std::string password_file;
+    // An application's gateway logs in as `user` instead. It admits only that user and `other_users`, whose
+    // passwords it has, and needs no other credentials.
+    std::string user;
+    std::map<std::string, std::string> other_users;  // their password files
+    std::string database;                            // for the gateway's own session; empty = postgres
 
     // What clients are shown; empty = no TLS.
     std::string cert_file;

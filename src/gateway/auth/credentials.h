@@ -1,19 +1,22 @@
 // What a client's login leaves the gateway with, and the parts of SCRAM (RFC 5802) that both legs share.
 //
 // Whoever checks a SCRAM proof against the stored verifier learns the ClientKey, with which it can log in to
-// any server that has the same verifier. The gateway never learns a password.
+// any server that has the same verifier. Only an application's gateway knows passwords.
 #pragma once
 
 #include <cstdint>
 #include <string>
 #include <string_view>
 
+#include "gateway/auth/known_password.h"
+
 namespace pgherd::gateway {
 
 struct Credentials {
     std::string client_key;
     std::string server_key;
-    std::string md5_hash;  // instead of the keys: "md5" and 32 hexadecimal digits, as in pg_authid
+    std::string md5_hash;            // instead of the keys: "md5" and 32 hexadecimal digits, as in pg_authid
+    KnownPasswordPtr password = {};  // if there is one, the keys are derived from it for each server
 };
 
 // The codes of the message Authentication.

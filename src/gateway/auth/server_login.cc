@@ -31,7 +31,8 @@ Outcome<std::string> ServerLogin::respond(std::string_view body) {
     }
     if (is(AuthRequest::md5) && !credentials_.md5_hash.empty())
         return Body().text(md5_response(credentials_.md5_hash, fields.rest())).message('p');
-    if (is(AuthRequest::sasl) && !credentials_.client_key.empty()) return begin_scram(fields);
+    if (is(AuthRequest::sasl) && (credentials_.password || !credentials_.client_key.empty()))
+        return begin_scram(fields);
     if (is(AuthRequest::sasl_continue) && !header_.empty()) return prove(fields.rest());
     if (is(AuthRequest::sasl_final)) {
         verified_ = equal_secrets(signature_, scram_attribute(fields.rest(), 'v'));
@@ -55,6 +56,15 @@ std::string ServerLogin::begin_scram(Fields mechanisms) {
 Outcome<std::string> ServerLogin::prove(std::string_view server_first) {
     const std::string_view nonce = scram_attribute(server_first, 'r');
     if (!nonce.starts_with(nonce_)) return unproven_server();
+    if (credentials_.password) {
+        const auto salt = base64_decode(scram_attribute(server_first, 's'));
+        const std::uint64_t iterations = parse_uint(scram_attribute(server_first, 'i')).value_or(0);
+        if (!salt || iterations == 0 || iterations > kMostScramIterations) return unproven_server();
+        auto keys = credentials_.password->keys_for(*salt, static_cast<int>(iterations));
+        if (!keys) return unproven_server();
+        credentials_.client_key = std::move(keys->client);
+        credentials_.server_key = std::move(keys->server);
+    }
     const std::string without_proof =
         fmt::format("c={},r={}", base64_encode(header_ + (header_ == kBoundHeader ? binding_ : "")), nonce);
     const std::string signed_text = fmt::format("n=,r={},{},{}", nonce_, server_first, without_proof);

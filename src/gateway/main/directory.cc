@@ -71,6 +71,11 @@ void Directory::look_up(Server server, Applicant applicant, std::function<void(O
 
 asio::awaitable<Outcome<Account>> Directory::decide(Server server, Applicant applicant) {
     auto& [startup, origin] = applicant;
+    if (settings_.is_for_application()) {
+        const auto user = settings_.users.find(startup.user);
+        if (user == settings_.users.end()) co_return Account();
+        co_return Account{.stored_password = user->second->verifier(), .password = user->second};
+    }
     const std::shared_ptr<Desk> desk = desk_for(server);
     const Instant began = boottime_now();
     Result<Role> role = co_await read_role(*desk, startup.user, startup.database);
@@ -148,17 +153,25 @@ Async<Memberships> Directory::read_memberships(Desk& desk, const HbaRules& rules
     co_return memberships;
 }
 
+Async<void> Directory::try_session(Desk& desk) {
+    if (settings_.is_for_application())
+        PGHERD_CO_CHECK(co_await desk.session.query("SELECT"));
+    else
+        PGHERD_CO_CHECK(co_await read_role(desk, "", ""));
+    co_return Status();
+}
+
 Async<void> Directory::probe(Server server) {
     const std::shared_ptr<Desk> desk = desk_for(server);
     const Instant began = boottime_now();
-    const Result<Role> role = co_await read_role(*desk, "", "");
-    const Status outcome = role ? Status() : std::unexpected(role.error());
+    const Status outcome = co_await try_session(*desk);
     note(*desk, began, outcome);
     co_return outcome;
 }
 
 void Directory::note(Desk& desk, Instant began, const Status& outcome) {
-    std::string trouble = outcome ? "" : "cannot look up users: " + outcome.error().message;
+    const char* what = settings_.is_for_application() ? "cannot log in: " : "cannot look up users: ";
+    std::string trouble = outcome ? "" : what + outcome.error().message;
     const bool unreachable = !outcome && is_outage(outcome.error());
     const Instant since = unreachable ? std::min(desk.unreachable_since, began) : Instant::max();
     if (trouble == trouble_ && since == desk.unreachable_since) return;

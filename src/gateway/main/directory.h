@@ -1,5 +1,6 @@
 // Answers the sessions' questions about users from the server that each is bound for, so that a new password
-// or rule takes effect at the gateway when it does there.
+// or rule takes effect at the gateway when it does there. An application's gateway answers from its own
+// files, and leaves the rules to the server.
 #pragma once
 
 #include <map>
@@ -27,7 +28,7 @@ class Directory : public Accounts {
 
     // The rest is for the main thread.
     std::shared_ptr<OwnSession> session_on(const Server& server);
-    // Whether logins can be checked on this server.
+    // Whether the gateway's own session works on this server.
     Async<void> probe(Server server);
     // Why the latest attempt has failed on a server that is running; empty if it has not.
     const std::string& trouble() const { return trouble_; }
@@ -56,6 +57,7 @@ class Directory : public Accounts {
     Async<Role> read_role(Desk& desk, std::string user, std::string database);
     Async<void> read_rules(Desk& desk, std::string loaded);
     static Async<Memberships> read_memberships(Desk& desk, const HbaRules& rules, const Startup& startup);
+    Async<void> try_session(Desk& desk);
     void note(Desk& desk, Instant began, const Status& outcome);
 
     EventLoop& loop_;

@@ -12,6 +12,7 @@ namespace {
 
 constexpr Duration kOutOfDescriptors = std::chrono::milliseconds(100);
 constexpr Duration kGoodbye = std::chrono::seconds(1);
+constexpr Duration kLongestPause = std::chrono::seconds(3);  // of a usual switchover
 constexpr Duration kBetweenProbes = std::chrono::milliseconds(500);
 constexpr int kMostThreadsByDefault = 8;
 
@@ -29,7 +30,7 @@ Gateway::Gateway(EventLoop& loop, Log& log, Settings settings, std::string path)
 Status Gateway::run() {
     files_.watch(settings_.files);
     reload();  // They may have changed before they were watched.
-    watch_.configure(settings_.config.ctl, settings_.config.members);
+    use_credentials();
     tick_timer_ = loop_.clock().call_at(after(api::kGatewayReportInterval), [this] { tick(); });
     loop_.run();
     return outcome_;
@@ -43,6 +44,9 @@ void Gateway::reload() {
     if (files_.watch(settings->files)) return reload();
     GatewayConfig& config = settings->config;
     const GatewayConfig& running = settings_.config;
+    if (config.user != running.user)
+        return log_.error("reload-refused",
+                          "keeping the previous configuration: a change of user requires a restart");
     if (config.name != running.name || config.listen != running.listen ||
         config.standby_listen != running.standby_listen)
         log_.warning("restart-needed", "a change of name, listen or standby_listen requires a restart");
@@ -50,7 +54,8 @@ void Gateway::reload() {
     config.listen = running.listen;
     config.standby_listen = running.standby_listen;
     settings_ = std::move(*settings);
-    watch_.configure(settings_.config.ctl, settings_.config.members);
+    use_credentials();
+    tasks_.spawn(renew_report_password());
     if (published_) heard(api::Change::config);
 }
 
@@ -74,15 +79,18 @@ void Gateway::read_configuration() {
     view_.mock_seed = settings_.password;
 }
 
+Router::Experience Gateway::experience() const {
+    const std::string leader = watch_.cluster().lock_holder.value_or("");
+    Census census = board_.census();
+    Router::Experience experience{Instant::max(), {census.unprepared[leader], census.slow}};
+    // Failed attempts count only from the time at which the leader became the primary.
+    if (primary_ && primary_->member == leader)
+        experience.unreachable_since = std::max(directory_.unreachable_since(leader), primary_since_);
+    return experience;
+}
+
 void Gateway::update_routes() {
-    // Attempts from before it served do not count.
-    const bool same_primary = primary_ && watch_.cluster().lock_holder == primary_->member;
-    const Census census = board_.census();
-    const auto unprepared = census.unprepared.find(watch_.cluster().lock_holder.value_or(""));
-    router_.update(watch_.cluster(), view_.wish, boottime_now(),
-                   {same_primary ? std::max(directory_.unreachable_since(primary_->member), primary_since_)
-                                 : Instant::max(),
-                    {unprepared == census.unprepared.end() ? 0 : unprepared->second, census.slow}});
+    router_.update(watch_.cluster(), view_.wish, boottime_now(), experience());
     const Routes before = std::exchange(view_.routes, router_.routes());
     const Routes& routes = view_.routes;
     if (before.leader && routes.stopping.contains(before.leader->member)) stopped_in_order_ = true;
@@ -94,9 +102,10 @@ void Gateway::update_routes() {
         ++epoch_;
         census_changed_.notify();
         if (primary) tasks_.spawn(reopen(epoch_));
+        if (stopping_since_) linger();
     }
     // The session on the next primary is opened while that is still being promoted.
-    if (routes.leader && routes.leader != before.leader && !primary) tasks_.spawn(prepare(*routes.leader));
+    if (routes.leader && routes.leader != before.leader && !primary) tasks_.spawn(probe(*routes.leader));
     publish();
     report();
     routes_timer_.reset();
@@ -104,7 +113,7 @@ void Gateway::update_routes() {
         routes_timer_ = loop_.clock().call_at(router_.next_update(), [this] { update_routes(); });
 }
 
-asio::awaitable<void> Gateway::prepare(Server leader) {
+asio::awaitable<void> Gateway::probe(Server leader) {
     static_cast<void>(co_await directory_.probe(std::move(leader)));
 }
 
@@ -120,7 +129,7 @@ asio::awaitable<void> Gateway::probe_until_reached() {
     };
     while (is_unreachable()) {
         co_await pause_for(kBetweenProbes);
-        if (is_unreachable()) co_await prepare(*primary_);
+        if (is_unreachable()) co_await probe(*primary_);
     }
     probing_ = false;
 }
@@ -140,6 +149,7 @@ asio::awaitable<void> Gateway::reopen(std::uint64_t epoch) {
     if (stopped_in_order_)
         std::ranges::copy_if(peers_, std::back_inserter(reopening.peers), &api::GatewayPeer::listens);
     if (!co_await wait_until_promoted(reopening)) co_return;
+    if (report_password_.empty()) tasks_.spawn(renew_report_password());
     view_.promoted = true;
     publish();
     if (!co_await wait_until_open(reopening)) co_return;
@@ -186,13 +196,29 @@ asio::awaitable<void> Gateway::accept(StreamAcceptor& acceptor, Port port) {
 }
 
 void Gateway::shut_down() {
-    if (view_.closing || !published_) return loop_.stop();
-    log_.info("shutting-down", "shutting down: sessions are ended when their transactions have finished");
+    if (stopping_since_ || !published_) return loop_.stop();
+    log_.info("shutting-down",
+              fmt::format("shutting down: new connections are refused, and open sessions are served for {}",
+                          to_text(view_.wish.linger)));
     for (const auto& acceptor : acceptors_) acceptor->close();
-    view_.closing = true;
-    publish();
-    exit_timer_ = loop_.clock().call_at(after(view_.wish.drain + kGoodbye), [this] { loop_.stop(); });
+    stopping_since_ = boottime_now();
+    linger();
+    reporter_.repeat();
     report();
+}
+
+// Waiting is of no use if the whole cluster is stopping, which shows in a primary that stays away.
+void Gateway::linger() {
+    if (view_.closing) return;
+    Instant ends = *stopping_since_ + view_.wish.linger;
+    if (!primary_) ends = std::min(ends, primary_since_ + kLongestPause);
+    exit_timer_ = loop_.clock().call_at(ends, [this] {
+        const Timer fired = std::move(exit_timer_);
+        view_.closing = true;
+        publish();
+        exit_timer_ = loop_.clock().call_at(after(view_.wish.drain + kGoodbye), [this] { loop_.stop(); });
+        report();
+    });
 }
 
 }  // namespace pgherd::gateway

@@ -29,16 +29,21 @@ class Gateway {
   private:
     void heard(api::Change change);
     void read_configuration();
+    Router::Experience experience() const;
     void update_routes();
     void publish();
     void reach_changed();
     asio::awaitable<void> probe_until_reached();
-    asio::awaitable<void> prepare(Server leader);
+    asio::awaitable<void> probe(Server leader);
     asio::awaitable<void> reopen(std::uint64_t epoch);
     Status listen();
     asio::awaitable<void> accept(StreamAcceptor& acceptor, Port port);
+    void linger();
 
     // --- gateway_reports.cc
+    void use_credentials();
+    asio::awaitable<void> renew_report_password();
+    void report_failed(const std::string& leader, const Error& error);
     void census_changed();
     void report();
     bool awaits_sessions(const Census& census);
@@ -76,7 +81,12 @@ class Gateway {
     bool introduced_ = false;         // to the peers that were there first
     std::set<std::string> informed_;  // members that have had sessions lately, and so get reports
     std::string report_trouble_;
+    // Of an application's gateway:
+    std::string report_password_;
+    bool renews_password_ = false;
+    bool was_accepted_ = false;  // by a leader
     Instant troubled_since_ = Instant::max();
+    std::optional<Instant> stopping_since_;
 
     std::vector<std::unique_ptr<StreamAcceptor>> acceptors_;
     std::vector<std::unique_ptr<SessionThread>> threads_;

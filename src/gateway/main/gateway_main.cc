@@ -16,9 +16,10 @@ namespace pgherd::gateway {
 namespace {
 
 constexpr const char* kGatewayFooter =
-    "Each member's steward and the Kubernetes operator write this file and run the gateway themselves. It is "
-    "read again when it changes, and so are the files that it names. On SIGTERM, open transactions get "
-    "gateway.drain to finish.\n\n"
+    "Each member's steward and the Kubernetes operator write this file and run the gateway themselves. Write "
+    "your own to run one beside an application. The file is read again when it changes, and so are the files "
+    "that it names. On SIGTERM, new connections are refused, and open sessions are served for "
+    "gateway.linger.\n\n"
     "examples:\n"
     "  pgherd gateway /etc/pgherd/gateway.yml\n\n"
     "exit codes: 0 stopped by a signal, 1 the configuration prevents it from running, 2 usage error.";

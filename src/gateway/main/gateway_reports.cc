@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "gateway/main/gateway.h"
+#include "gateway/main/report_password.h"
 #include "gateway/session/backend.h"
 #include "lib/base/text.h"
 #include "lib/eventloop/resolve.h"
@@ -15,6 +16,30 @@ constexpr Duration kWhileBusy = std::chrono::milliseconds(200);
 constexpr Duration kTroubleCounts = std::chrono::seconds(10);
 
 }  // namespace
+
+void Gateway::use_credentials() {
+    CtlConfig ctl = settings_.config.ctl;
+    if (!report_password_.empty()) ctl.username = settings_.config.user, ctl.password = report_password_;
+    watch_.configure(ctl, settings_.config.members);
+}
+
+asio::awaitable<void> Gateway::renew_report_password() {
+    if (!settings_.is_for_application() || !primary_ || std::exchange(renews_password_, true)) co_return;
+    const std::string member = primary_->member;
+    const Result<std::string> password = co_await derive_report_password(settings_, *primary_);
+    renews_password_ = false;
+    if (!password) co_return report_failed(member, password.error());
+    if (std::exchange(report_password_, *password) == *password) co_return;
+    use_credentials();
+    reporter_.repeat();
+    report();
+}
+
+void Gateway::report_failed(const std::string& leader, const Error& error) {
+    if (std::exchange(report_trouble_, error.message) != error.message)
+        log_.warning("report-failed", fmt::format("{} will not wait for this gateway before a switchover: {}",
+                                                  leader, error.message));
+}
 
 void Gateway::census_changed() {
     if (census_is_new_.exchange(true)) return;
@@ -59,7 +84,7 @@ void Gateway::report() {
     const Routes& routes = view_.routes;
     api::GatewayReport common = board_.counters();
     common.name = settings_.config.name;
-    common.port = settings_.config.listen.port;
+    common.port = stopping_since_ ? 0 : settings_.config.listen.port;
     common.listens = census.listeners > 0;
     common.trouble = trouble();
     common.warning = board_.recent_refusal();
@@ -74,10 +99,11 @@ void Gateway::report() {
             reporter_.repeat();
             report();
         });
-    const bool finished = view_.closing && census.clients == 0;
+    const bool finished = stopping_since_ && census.clients == 0 && (census.logins == 0 || view_.closing);
+    const bool is_silent = finished || (settings_.is_for_application() && report_password_.empty());
     Reporter::Reports reports;
     for (const api::ClusterMember& member : watch_.cluster().members) {
-        if (finished || member.api_url.empty() || !(member.leads() || informed_.contains(member.name)))
+        if (is_silent || member.api_url.empty() || !(member.leads() || informed_.contains(member.name)))
             continue;
         api::GatewayReport& report = reports[member.api_url] = common;
         const bool stops = routes.stopping.contains(member.name),
@@ -85,26 +111,35 @@ void Gateway::report() {
         report.ready = stops && !awaits;
         report.prepared = prepares && router_.is_prepared();
         report.busy = (stops && awaits) || (prepares && !router_.is_prepared());
+        if (prepares && member.dry_run) report.forecast = board_.forecast(member.name);
     }
     reporter_.update(reports);
     if (finished && reporter_.finished()) loop_.stop();
 }
 
 void Gateway::answered(const std::string& api_url, Result<api::GatewayAnswer> answer) {
-    if (view_.closing) return report();
+    if (stopping_since_) report();
     const api::ClusterMember* leader = watch_.cluster().leader();
-    if (!leader || leader->api_url != api_url) return;
-    const std::string why = answer ? "" : answer.error().message;
-    if (std::exchange(report_trouble_, why) != why && !answer)
-        log_.warning("report-failed", fmt::format("{} will not wait for this gateway before a switchover: {}",
-                                                  leader->name, why));
-    if (!answer) return;
-    if (!answer->login.empty()) directory_.learn_login(answer->login);
+    if (view_.closing || !leader || leader->api_url != api_url) return;
+    if (!answer && answer.error().code == ErrorCode::denied && settings_.is_for_application()) {
+        if (!was_accepted_) {
+            outcome_ = fail(fmt::format(
+                R"({} does not accept this gateway ({}); user "{}" must have the same password in the cluster spec)",
+                leader->name, answer.error().message, settings_.config.user));
+            return loop_.stop();
+        }
+        tasks_.spawn(renew_report_password());
+    }
+    if (!answer) return report_failed(leader->name, answer.error());
+    report_trouble_.clear();
+    was_accepted_ = true;
+    if (!answer->login.empty() && !settings_.is_for_application()) directory_.learn_login(answer->login);
     // A new leader has not heard from all gateways yet, and the former one's list says whom to wait for.
     if (!view_.open && !view_.routes.stopping.contains(leader->name)) return;
     peers_ = std::move(answer->peers);
     view_.peers.clear();
-    for (const api::GatewayPeer& peer : peers_) view_.peers.push_back({peer.host, peer.port});
+    for (const api::GatewayPeer& peer : peers_)
+        if (peer.port != 0 && !settings_.is_for_application()) view_.peers.push_back({peer.host, peer.port});
     if (!std::exchange(introduced_, true))
         for (const Endpoint& peer : view_.peers) tasks_.spawn(send_cancel(peer, {.forwarded = true}));
     publish();
@@ -119,7 +154,8 @@ void Gateway::tick() {
     if (const std::string why = trouble(); !why.empty()) log_.error("trouble", why);
     // It also finds out that it is cut off before a client does.
     if (primary_ && (troubled_since_ != Instant::max() || !is_loopback(primary_->address.host)))
-        tasks_.spawn(prepare(*primary_));
+        tasks_.spawn(probe(*primary_));
+    if (report_password_.empty()) tasks_.spawn(renew_report_password());
     informed_.clear();
     reporter_.repeat();
     report();

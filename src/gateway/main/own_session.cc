@@ -84,7 +84,7 @@ Async<void> OwnSession::open() {
             {"port", std::to_string(server_.address.port)},
             {"user", login.role},
             {"password", login.password},
-            {"dbname", "postgres"},
+            {"dbname", config.database.empty() ? "postgres" : config.database},
             {"application_name", application_name(config.name, false)},
             {"sslmode", server_.may_lack_tls ? "prefer" : config.sslmode},
             {"sslrootcert", server_.may_lack_tls ? "" : config.sslrootcert},

@@ -1,4 +1,4 @@
-// The gateway's own session on one server, in the database `postgres`. It is opened when it is needed, and
+// The gateway's own session on one server. It is opened when it is needed, and
 // runs the queries of any number of coroutines one after the other. Equal queries that are waiting for their
 // turn run only once, so the logins of a switchover do not queue up behind each other.
 #pragma once

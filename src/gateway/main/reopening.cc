@@ -39,7 +39,6 @@ asio::awaitable<void> wait_for_none(const Reopening& reopening, int Census::* co
         co_await reopening.census_changed.wait(deadline);
 }
 
-// A gateway that shuts down stops listening at once.
 asio::awaitable<bool> is_running(api::GatewayPeer peer) {
     const auto waker = std::make_shared<Waker>(co_await asio::this_coro::executor);
     waker->set_deadline(after(kPeerAnswer));
@@ -51,11 +50,12 @@ asio::awaitable<void> wait_for_peers(const Reopening& reopening, OwnSession& ses
     for (const api::GatewayPeer& peer : reopening.peers) {
         for (Instant check_at = after(kSuspectPeer); reopening.is_current() && boottime_now() < deadline;) {
             const auto ready = co_await session.query(
-                "SELECT FROM pg_stat_get_activity(NULL) WHERE application_name = $1 AND "
-                "starts_with(pg_get_userbyid(usesysid), 'pgherd_pooler')",
-                {OwnSession::application_name(peer.name, true)});
+                "SELECT FROM pg_stat_get_activity(NULL), pg_get_userbyid(usesysid) usename WHERE "
+                "application_name = $1 AND "
+                "(usename::text = $2 OR starts_with(usename, 'pgherd_pooler'))",
+                {OwnSession::application_name(peer.name, true), peer.user});
             if (!ready || !ready->rows.empty()) break;
-            if (boottime_now() >= check_at) {
+            if (peer.port != 0 && boottime_now() >= check_at) {
                 if (!co_await is_running(peer)) break;
                 check_at = after(kSuspectPeer);
             }

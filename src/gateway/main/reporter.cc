@@ -12,6 +12,12 @@ auto urgent_part(const api::GatewayReport& report) {
                     report.warning, report.move);
 }
 
+Result<api::GatewayAnswer> answer_in(Result<api::Reply> reply) {
+    constexpr int kUnauthorized = 401;
+    if (reply && reply->status == kUnauthorized) return fail(ErrorCode::denied, std::move(reply->body));
+    return api::accepted_as<api::GatewayAnswer>(std::move(reply));
+}
+
 }  // namespace
 
 void Reporter::update(const Reports& reports) {
@@ -40,7 +46,7 @@ void Reporter::send_if_due(const std::string& api_url) {
                          recipients_.erase(api_url);
                      else
                          send_if_due(api_url);
-                     answered_(api_url, api::accepted_as<api::GatewayAnswer>(reply_of(std::move(response))));
+                     answered_(api_url, answer_in(reply_of(std::move(response))));
                  });
 }
 

@@ -3,6 +3,7 @@
 #include <array>
 #include <climits>
 
+#include <fmt/format.h>
 #include <unistd.h>
 
 #include "gateway/session/greeting.h"
@@ -25,7 +26,28 @@ Result<ServerTls> load_server_tls(const GatewayConfig& config) {
                client_tls({.ca_file = verifies ? config.sslrootcert : "", .verify = verifies}));
     return ServerTls{.context = std::move(context),
                      .required = verifies || config.sslmode == "require",
-                     .verifies_host = config.sslmode == "verify-full"};
+                     .verifies_host = config.sslmode == "verify-full",
+                     .always = !config.user.empty()};
+}
+
+Status add_user(Settings& settings, const std::string& user, const std::string& file) {
+    PGHERD_TRY(SecretFile password, read_secret_file(file, "password file"));
+    Result<std::string> verifier = scram_verifier(password.secret, random_bytes(16));
+    if (!verifier) return std::unexpected(with_context(verifier.error(), file));
+    settings.users[user] =
+        std::make_shared<const KnownPassword>(std::move(password.secret), std::move(*verifier));
+    settings.files.push_back(file);
+    return {};
+}
+
+// Applications choose their gateways' names, so the agents keep those of each user apart.
+Status load_application(Settings& settings) {
+    GatewayConfig& config = settings.config;
+    if (config.name.empty()) config.name = fmt::format("{}:{}", own_host_name(), config.listen.port);
+    config.name = fmt::format("{}/{}", config.user, config.name);
+    config.login = config.user;
+    for (const auto& [user, file] : config.other_users) PGHERD_CHECK(add_user(settings, user, file));
+    return add_user(settings, config.user, config.password_file);
 }
 
 }  // namespace
@@ -35,6 +57,13 @@ Result<Settings> load_settings(const std::string& path) {
     GatewayConfig& config = settings.config;
     PGHERD_TRY(const std::string text, read_file(path, "configuration file"));
     PGHERD_TRY(config, read_gateway_config(text, path));
+    settings.files = {path,
+                      config.password_file,
+                      config.ctl.password_file,
+                      config.cert_file,
+                      config.key_file,
+                      config.sslrootcert};
+    if (!config.user.empty()) PGHERD_CHECK(load_application(settings));
     if (config.name.empty()) config.name = own_host_name();
     PGHERD_TRY(const SecretFile password, read_secret_file(config.password_file, "password file"));
     settings.password = password.secret;
@@ -48,12 +77,6 @@ Result<Settings> load_settings(const std::string& path) {
         offer_alpn(*settings.client_tls->native_handle());
     }
     PGHERD_TRY(settings.server_tls, load_server_tls(config));
-    settings.files = {path,
-                      config.password_file,
-                      config.ctl.password_file,
-                      config.cert_file,
-                      config.key_file,
-                      config.sslrootcert};
     return settings;
 }
 

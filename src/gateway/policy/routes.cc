@@ -74,7 +74,8 @@ void Router::update(const api::ClusterSnapshot& cluster, const GatewayWish& wish
     judge_reach(cluster, now, experience.unreachable_since);
 }
 
-// A standby that streams shows that the leader is alive. A gateway that hears no agent keeps seeing one.
+// The gateway is cut off if it cannot reach a leader that is alive, which a streaming standby proves. If no
+// agent is reachable either, the last known state of the standbys counts.
 void Router::judge_reach(const api::ClusterSnapshot& cluster, Instant now, Instant unreachable_since) {
     if (unreachable_since == Instant::max() || !routes_.has_primary()) return;
     const Instant certain = unreachable_since + kCutOff;

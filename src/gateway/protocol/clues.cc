@@ -174,11 +174,12 @@ void SqlScanner::examine(std::string_view word, std::string_view rest) {
         SqlCursor command(rest);
         if (!command.take("'") || !command.take_word("set")) clues_->add_word(Clues::kDynamicSql);
     }
-    previous_ = word == "begin" || word == "then" || word == "else" || word == "loop" ? Word::opens_block
-                : word == "execute" || (word == "format" && previous_ == Word::runs_string)
-                    ? Word::runs_string
-                : word == "do" ? Word::do_
-                               : Word::other;
+    if (word == "execute" || (word == "format" && previous_ == Word::runs_string))
+        previous_ = Word::runs_string;
+    else if (word == "begin" || word == "then" || word == "else" || word == "loop")
+        previous_ = Word::opens_block;
+    else
+        previous_ = Word::other;
     if (word == "prepare" || word == "pg_prepared_statements") concerns_statements_ = true;
     if (word == "reset" && before_word_ == ';') clues_->add_name(SqlCursor(rest).take_name());
     if (word == "client_min_messages" && may_be_above_warning(rest)) clues_->hides_warnings = true;

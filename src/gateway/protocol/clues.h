@@ -69,7 +69,7 @@ class SqlScanner {
     bool concerns_statements() const { return concerns_statements_; }
 
   private:
-    enum class Word : std::uint8_t { other, opens_block, runs_string, do_ };
+    enum class Word : std::uint8_t { other, opens_block, runs_string };
 
     std::size_t scan_words(std::string_view text, std::size_t limit);
     void examine(std::string_view word, std::string_view rest);

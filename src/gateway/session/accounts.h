@@ -4,6 +4,7 @@
 #include <functional>
 #include <string>
 
+#include "gateway/auth/known_password.h"
 #include "gateway/policy/hba.h"
 #include "gateway/policy/routes.h"
 
@@ -18,6 +19,7 @@ struct Account {
     std::string stored_password;  // empty if there is no such user, or no valid password
     bool allows_md5 = false;
     bool being_imported = false;  // the client's database
+    KnownPasswordPtr password = {};
 };
 
 class Accounts {

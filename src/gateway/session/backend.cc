@@ -41,7 +41,8 @@ Pending<Backend> Backend::open(std::shared_ptr<Waker> waker, Server server, Logi
 
 // Traffic that leaves the machine is encrypted even if the client's is not.
 Pending<void> Backend::secure(const Login& login) {
-    if (!login.tls.context || (!login.client_has_tls && is_local_)) co_return Outcome<void>();
+    if (!login.tls.context || (!login.client_has_tls && is_local_ && !login.tls.always))
+        co_return Outcome<void>();
     link_->send(packet_of(TlsRequest{}));
     PGHERD_CO_TRY(const std::string answer, co_await link_->read_exactly(1));
     if (answer == "S")

@@ -51,7 +51,9 @@ void Board::restrict(std::set<std::string> stopping, int max_clients) {
 
 Census Board::census() const {
     const std::scoped_lock lock(mutex_);
-    return census_;
+    Census census = census_;
+    census.logins = static_cast<int>(logins_.size());
+    return census;
 }
 
 std::uint64_t Board::begin_login(std::function<void()> evict, std::size_t limit) {
@@ -62,8 +64,11 @@ std::uint64_t Board::begin_login(std::function<void()> evict, std::size_t limit)
 }
 
 void Board::end_login(std::uint64_t number) {
-    const std::scoped_lock lock(mutex_);
-    logins_.erase(number);
+    {
+        const std::scoped_lock lock(mutex_);
+        if (logins_.erase(number) == 0) return;
+    }
+    changed_();
 }
 
 std::string Board::change_seat(const std::string& seat, const std::vector<Server>& targets) {
@@ -111,6 +116,26 @@ api::GatewayReport Board::counters() const {
 api::SessionCounts Board::take_recent_moves() {
     const std::scoped_lock lock(mutex_);
     return std::exchange(recent_moves_, {});
+}
+
+void Board::foresee(const std::string& key, std::optional<api::BlockedSession> blocked) {
+    const std::scoped_lock lock(mutex_);
+    if (blocked)
+        blocked_.insert_or_assign(key, std::move(*blocked));
+    else
+        blocked_.erase(key);
+}
+
+api::Forecast Board::forecast(const std::string& member) const {
+    const std::scoped_lock lock(mutex_);
+    api::Forecast forecast;
+    for (const auto& [key, session] : blocked_) {
+        ++forecast.sessions.ended[session.cause];
+        if (forecast.examples.size() < api::Forecast::kMostExamples) forecast.examples.push_back(session);
+    }
+    if (const auto all = census_.sessions.find(member); all != census_.sessions.end())
+        forecast.sessions.moved = std::max<std::size_t>(all->second, blocked_.size()) - blocked_.size();
+    return forecast;
 }
 
 void Board::note_new_peer() {

@@ -35,6 +35,7 @@ struct Presence {
 
 // The sum of all of them.
 struct Census {
+    int logins = 0;  // that have not authenticated
     int clients = 0;
     int waiting = 0;
     int parked = 0;
@@ -80,6 +81,11 @@ class Board {
     // Those of the primary port since the last call.
     api::SessionCounts take_recent_moves();
 
+    // What would end the session with this key if its server stopped now.
+    void foresee(const std::string& key, std::optional<api::BlockedSession> blocked);
+    // Of the sessions on this member.
+    api::Forecast forecast(const std::string& member) const;
+
     // Another gateway has started, and the agents' list of them should be asked for again.
     void note_new_peer();
     bool take_new_peer() { return has_new_peer_.exchange(false); }
@@ -110,6 +116,7 @@ class Board {
     api::SessionCounts recent_moves_;
     std::set<std::pair<std::string, std::string>> sequence_readers_;
     std::map<std::string, Canceler> keys_;
+    std::map<std::string, api::BlockedSession> blocked_;  // by key
 };
 
 }  // namespace pgherd::gateway

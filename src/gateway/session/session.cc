@@ -79,6 +79,7 @@ void Session::update_order() {
 }
 
 void Session::forget_move() {
+    foresee(std::nullopt);
     drop_spare();
     code_.reset();
     luggage_.reset();
@@ -226,12 +227,15 @@ asio::awaitable<void> Session::finish(End end) {
     present({});
 }
 
+std::string Session::application() const {
+    const auto name = relay_.parameters().find("application_name");
+    return name == relay_.parameters().end() ? "" : name->second;
+}
+
 std::string Session::describe_client() const {
-    const auto application = relay_.parameters().find("application_name");
     return fmt::format(R"(user "{}" in database "{}" from {}, application "{}", process {})",
                        applicant_.startup.user, applicant_.startup.database, applicant_.origin.address,
-                       application == relay_.parameters().end() ? "" : application->second,
-                       backend_ ? backend_->process() : 0);
+                       application(), backend_ ? backend_->process() : 0);
 }
 
 bool Session::present(const Presence& presence) {

@@ -94,6 +94,7 @@ class Session : public std::enable_shared_from_this<Session> {
     asio::awaitable<void> cancel();
     void deliver_cancel();
     asio::awaitable<void> finish(End end);
+    std::string application() const;
     std::string describe_client() const;
     bool present(const Presence& presence);
     bool present(bool Presence::* flag, bool value);
@@ -116,7 +117,8 @@ class Session : public std::enable_shared_from_this<Session> {
     // --- session_prepare.cc
     void time_transaction();
     Step prepare();
-    asio::awaitable<void> update_spare();
+    Movable<void> update_spare();
+    void foresee(const std::optional<Obstacle>& obstacle);
     void drop_spare();
 
     // --- session_read.cc
@@ -150,6 +152,7 @@ class Session : public std::enable_shared_from_this<Session> {
     std::unique_ptr<Luggage> luggage_;
     std::optional<std::uint64_t> read_round_;  // the latest attempt to read it came after this many rounds …
     bool is_blocked_ = false;                  // … and has met an obstacle
+    bool has_forecast_ = false;                // on the board
     std::unique_ptr<Copy> spare_;
     std::optional<Turns::Turn> turn_;
     Instant busy_since_ = Instant::max();

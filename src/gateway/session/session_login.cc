@@ -4,6 +4,7 @@
 
 #include "gateway/session/greeting.h"
 #include "gateway/session/session.h"
+#include "lib/base/characters.h"
 
 namespace pgherd::gateway {
 namespace {
@@ -12,9 +13,8 @@ constexpr Duration kServerLoginTime = std::chrono::seconds(15);
 constexpr Duration kLoginRetry = std::chrono::milliseconds(50);
 
 // User names and the like come from clients that have not authenticated.
-std::string printable(std::string text) {
-    std::ranges::replace_if(text, [](unsigned char c) { return c < ' ' || c == 0x7f; }, '?');
-    return text.substr(0, 1000);
+std::string printable(const std::string& text) {
+    return visible(text.substr(0, 1000));
 }
 
 }  // namespace
@@ -75,11 +75,13 @@ Pending<void> Session::log_in(Startup startup) {
                          fmt::format("database \"{}\" has not been imported yet; connect to its source",
                                      applicant_.startup.database));
     waker_->set_deadline(after(evicted_ ? Duration() : kLoginTime));
-    PGHERD_CO_TRY(credentials_, co_await authenticate(client_, applicant_.startup.user, std::move(account),
-                                                      view().mock_seed));
+    PGHERD_CO_TRY(credentials_,
+                  co_await authenticate(client_, applicant_.startup.user, account, view().mock_seed));
+    credentials_.password = account.password;
+    const bool has_room = present(&Presence::client, true);
     surroundings_.board.end_login(login_number_);
     evicted_ = false;
-    if (!present(&Presence::client, true))
+    if (!has_room)
         co_return refuse(
             errcode::kTooManyConnections,
             fmt::format("too many clients at the gateway; the limit is {}", view().wish.max_clients),
@@ -178,6 +180,8 @@ Pending<Account> Session::look_up(Server server, Instant deadline) {
     waker_->set_deadline(std::min(deadline, after(evicted_ ? Duration() : kServerLoginTime)));
     while (!*answer && !waker_->expired()) co_await waker_->wait();
     attempt_.reset();
+    // The application's password may have been changed since the login.
+    if (*answer && **answer && (**answer)->password) credentials_.password = (**answer)->password;
     co_return answer->value_or(refuse(errcode::kConnectionFailure, "the server did not respond in time"));
 }
 

@@ -81,6 +81,7 @@ Session::Step Session::try_to_move() {
 // The session stays where it is. If the server does stop, it ends there; the advisory locks that it holds are
 // therefore never released early.
 void Session::give_up(Obstacle obstacle) {
+    foresee(obstacle);
     attempts_.obstacle = std::move(obstacle);
     attempts_.given_up = true;
     Presence presence = presence_;

@@ -1,6 +1,7 @@
 // What a session does before a planned stop, while its client is still served: it is read back, and copied to
 // a spare session on the likely successor. A session on a standby survives the promotion.
 #include "gateway/session/session.h"
+#include "lib/base/characters.h"
 
 namespace pgherd::gateway {
 namespace {
@@ -13,6 +14,14 @@ constexpr Duration kRest = 200ms;
 // A session that has been used is read again when it has been idle this long.
 constexpr Duration kSettled = 100ms;
 constexpr Duration kSpareTime = 1s;
+
+// The examples of a forecast must fit into one report.
+std::string brief(const std::string& text, std::size_t most = 48) {
+    std::string shown = visible(text);
+    for (std::size_t kept = most; shown.size() > most; kept -= 4)
+        shown = visible(text.substr(0, kept - 4)) + "...";
+    return shown;
+}
 
 }  // namespace
 
@@ -34,6 +43,7 @@ void Session::time_transaction() {
             (order_ == Order::leave ? std::min(busy_since_, ordered_at_) : busy_since_) + view().wish.drain;
         if (now >= slow_at) presence.prepared = true;
         presence.slow = port_ == Port::primary && presence.awaited && now >= slow_at && now < drained;
+        if (now >= drained) foresee(Obstacle{api::SessionLoss::transaction});
         if (now >= drained && order_ == Order::leave) presence.awaited = false;
         for (const Instant next : {slow_at, drained})
             if (now < next) waker_->shorten_deadline(next);
@@ -55,9 +65,10 @@ Session::Step Session::prepare() {
         turn_->begin();
         relay_.hold(true);
         moving_ = true;
-        const std::expected<void, Obstacle> read = co_await read_back();
-        if (!read && !backend_is_usable_) co_return read.error();
-        if (read) co_await update_spare();
+        std::expected<void, Obstacle> prepared = co_await read_back();
+        if (!prepared && !backend_is_usable_) co_return prepared.error();
+        if (prepared) prepared = co_await update_spare();
+        foresee(prepared ? luggage_->unlogged_use : prepared.error());
         moving_ = false;
         turn_.reset();
         update_order();
@@ -72,11 +83,13 @@ Session::Step Session::prepare() {
     co_return std::nullopt;
 }
 
-// After a failure, the session moves as if it had not been prepared.
-asio::awaitable<void> Session::update_spare() {
+// After a failure, the session moves as if it had not been prepared. An error is one that it would meet
+// again.
+Session::Movable<void> Session::update_spare() {
     const std::optional<Server> successor = view().routes.successor;
     if (spare_ && spare_->backend.server() != successor) drop_spare();
-    if (!successor || port_ != Port::primary || surroundings_.successor_is_unfit) co_return;
+    if (!successor || port_ != Port::primary || surroundings_.successor_is_unfit)
+        co_return std::expected<void, Obstacle>();
     const Instant deadline = after(kSpareTime);
     Outcome<void> outcome;
     if (!spare_) {
@@ -90,10 +103,27 @@ asio::awaitable<void> Session::update_spare() {
             outcome = std::unexpected(backend.error());
     }
     if (spare_) outcome = co_await rebuild(*spare_, Restoration::Goal::spare);
-    if (outcome) co_return;
+    if (outcome && spare_->restoration.obstacle()) co_return std::unexpected(*spare_->restoration.obstacle());
+    if (outcome) co_return std::expected<void, Obstacle>();
     drop_spare();
-    if (is_transient(outcome.error()) || outcome.error().sqlstate == errcode::kTooManyConnections)
-        surroundings_.successor_is_unfit = true;
+    if (!is_transient(outcome.error()) && outcome.error().sqlstate != errcode::kTooManyConnections)
+        co_return std::unexpected(Obstacle{api::SessionLoss::restore_failed, outcome.error().message});
+    surroundings_.successor_is_unfit = true;
+    co_return std::expected<void, Obstacle>();
+}
+
+// For a dry run.
+void Session::foresee(const std::optional<Obstacle>& obstacle) {
+    const bool is_blocked = obstacle && order_ == Order::prepare;
+    if (!std::exchange(has_forecast_, is_blocked) && !is_blocked) return;
+    if (!is_blocked) return surroundings_.board.foresee(key_, std::nullopt);
+    surroundings_.board.foresee(key_, api::BlockedSession{.user = brief(applicant_.startup.user),
+                                                          .database = brief(applicant_.startup.database),
+                                                          .address = applicant_.origin.address,
+                                                          .application = brief(application()),
+                                                          .pid = backend_->process(),
+                                                          .cause = std::string(to_string(obstacle->loss)),
+                                                          .detail = brief(obstacle->detail, 160)});
 }
 
 void Session::drop_spare() {

@@ -19,6 +19,7 @@ struct ServerTls {
     TlsContext context;  // null = not at all
     bool required = false;
     bool verifies_host = false;
+    bool always = false;  // also to this machine, for a client that has none
     bool operator==(const ServerTls&) const = default;
 };
 
@@ -34,7 +35,7 @@ struct View {
     bool promoted = false;  // the primary is announced a moment before it leaves recovery
     // New and moved sessions may use the primary: those that LISTEN are back, in all gateways.
     bool open = false;
-    bool closing = false;  // this process is shutting down
+    bool closing = false;  // this process is about to exit
 
     bool operator==(const View&) const = default;
 };

@@ -27,23 +27,33 @@ Result<std::string> agents_password(Call& call) {
     return std::string(trim(text));
 }
 
+namespace {
+
+template <class Ask>
+std::invoke_result_t<Ask, api::Caller&, std::string> at_primary(Call& call, Ask ask) {
+    PGHERD_TRY(const auto primary, primary_of(call));
+    PGHERD_TRY(std::string password, agents_password(call));
+    ActionCaller caller(call, agent_of(call, primary), std::move(password));
+    return ask(caller, primary.name);
+}
+
+}  // namespace
+
 api::Order new_order(api::OperationKind kind) {
     return api::Order::of(kind,
                           fmt::format("action-{}-{}", boottime_now().time_since_epoch().count(), ::getpid()));
 }
 
 Result<api::Operation> order_at_primary(Call& call, const api::Order& order, api::OperationState until) {
-    PGHERD_TRY(const auto primary, primary_of(call));
-    PGHERD_TRY(std::string password, agents_password(call));
-    ActionCaller caller(call, agent_of(call, primary), std::move(password));
-    return api::run_order(caller, primary.name, order, until);
+    return at_primary(call, [&](api::Caller& caller, const std::string& primary) {
+        return api::run_order(caller, primary, order, until);
+    });
 }
 
 Status forget_import(Call& call, const std::string& id) {
-    PGHERD_TRY(const auto primary, primary_of(call));
-    PGHERD_TRY(std::string password, agents_password(call));
-    ActionCaller caller(call, agent_of(call, primary), std::move(password));
-    return api::forget_import(caller, primary.name, id);
+    return at_primary(call, [&](api::Caller& caller, const std::string& primary) {
+        return api::forget_import(caller, primary, id);
+    });
 }
 
 Result<api::DutyReport> primary_duty(Call& call, std::string_view name) {

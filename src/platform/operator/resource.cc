@@ -71,7 +71,7 @@ std::string hash_of_pod_keys(const JsonObject& spec, const kubernetes::Shape& sh
     return hash_of_keys(keys);
 }
 
-// The grace period is generous, so that only an unusually long `drain` replaces the pods.
+// The grace period is generous, so that only an unusually long `drain` or `linger` replaces the pods.
 Status read_gateway(const JsonObject& spec, Resource& resource) {
     using namespace std::chrono_literals;
     constexpr auto kUsualGrace = 180s;
@@ -84,8 +84,9 @@ Status read_gateway(const JsonObject& spec, Resource& resource) {
         return invalid(fmt::format("spec.podLabels: the label `{}` is reserved for the gateway; remove it",
                                    kubernetes::kGatewayLabel));
     resource.names_gateway = spec.contains("gateway");
-    const auto drain = std::chrono::ceil<std::chrono::seconds>(resource.document.care.gateway.drain);
-    resource.gateway_grace_period = std::max(kUsualGrace, drain + 30s);
+    const GatewayWish& wish = resource.document.care.gateway;
+    resource.gateway_grace_period =
+        std::max(kUsualGrace, std::chrono::ceil<std::chrono::seconds>(wish.linger + wish.drain) + 20s);
     JsonObject keys = values_that_replace(Pods::gateways, spec);
     if (resource.gateway_grace_period != kUsualGrace) keys["grace"] = resource.gateway_grace_period.count();
     if (!shape.tls_secret.empty()) keys["secretName"] = shape.tls_secret;

@@ -15,30 +15,24 @@ namespace pgherd {
 namespace {
 
 constexpr std::string_view kScram = "SCRAM-SHA-256$";
-constexpr std::uint64_t kMostIterations = 10'000'000;  // takes more than a second; no server stores that
 
 const unsigned char* bytes(std::string_view text) {
     return reinterpret_cast<const unsigned char*>(text.data());
 }
 
-struct Keys {
-    std::string stored;
-    std::string server;
-};
+}  // namespace
 
-// StoredKey = H(HMAC(PBKDF2(password, salt, iterations), "Client Key")), and ServerKey in the same way.
-std::optional<Keys> derive(std::string_view password, std::string_view salt, int iterations) {
+// ClientKey = HMAC(PBKDF2(password, salt, iterations), "Client Key"), and ServerKey in the same way.
+std::optional<ScramKeys> scram_keys(std::string_view password, std::string_view salt, int iterations) {
     std::array<unsigned char, SHA256_DIGEST_LENGTH> digest;
     if (!PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()), bytes(salt),
                            static_cast<int>(salt.size()), iterations, EVP_sha256(), digest.size(),
                            digest.data()))
         return std::nullopt;
     const std::string salted(digest.begin(), digest.end());
-    return Keys{.stored = sha256(hmac_sha256(salted, "Client Key")),
-                .server = hmac_sha256(salted, "Server Key")};
+    return ScramKeys{.client = hmac_sha256(salted, "Client Key"),
+                     .server = hmac_sha256(salted, "Server Key")};
 }
-
-}  // namespace
 
 std::string hmac_sha256(std::string_view key, std::string_view text) {
     std::array<unsigned char, SHA256_DIGEST_LENGTH> digest;
@@ -60,10 +54,10 @@ Result<std::string> scram_verifier(std::string_view password, std::string_view s
         return invalid(
             "the password contains non-ASCII characters, which clients and servers may encode differently; "
             "use only ASCII characters");
-    const auto keys = derive(password, salt, iterations);
+    const auto keys = scram_keys(password, salt, iterations);
     if (!keys) return fail("OpenSSL cannot derive a key from the password");
-    return fmt::format("{}{}:{}${}:{}", kScram, iterations, base64_encode(salt), base64_encode(keys->stored),
-                       base64_encode(keys->server));
+    return fmt::format("{}{}:{}${}:{}", kScram, iterations, base64_encode(salt),
+                       base64_encode(sha256(keys->client)), base64_encode(keys->server));
 }
 
 std::optional<ScramVerifier> read_scram_verifier(std::string_view stored) {
@@ -76,15 +70,15 @@ std::optional<ScramVerifier> read_scram_verifier(std::string_view stored) {
     const std::uint64_t iterations = parse_uint(how[0]).value_or(0);
     const auto salt = base64_decode(how[1]);
     const auto stored_key = base64_decode(keys[0]);
-    if (iterations == 0 || iterations > kMostIterations || !salt || !stored_key) return std::nullopt;
+    if (iterations == 0 || iterations > kMostScramIterations || !salt || !stored_key) return std::nullopt;
     return ScramVerifier{static_cast<int>(iterations), *salt, *stored_key,
                          base64_decode(keys[1]).value_or("")};
 }
 
 bool scram_accepts(std::string_view stored, std::string_view password) {
     const auto verifier = read_scram_verifier(stored);
-    const auto derived = verifier ? derive(password, verifier->salt, verifier->iterations) : std::nullopt;
-    return derived && derived->stored == verifier->stored_key;
+    const auto derived = verifier ? scram_keys(password, verifier->salt, verifier->iterations) : std::nullopt;
+    return derived && sha256(derived->client) == verifier->stored_key;
 }
 
 std::string scram_salt(std::string_view stored) {

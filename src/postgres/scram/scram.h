@@ -4,6 +4,7 @@
 // may stand in a configuration or a statement, where a password never may.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -27,6 +28,15 @@ struct ScramVerifier {
     std::string server_key;
 };
 std::optional<ScramVerifier> read_scram_verifier(std::string_view stored);
+
+// What a client derives from its password, as raw bytes. Nothing if OpenSSL fails.
+struct ScramKeys {
+    std::string client;
+    std::string server;
+};
+std::optional<ScramKeys> scram_keys(std::string_view password, std::string_view salt, int iterations);
+inline constexpr std::uint64_t kMostScramIterations =
+    10'000'000;  // takes more than a second; no server stores that
 
 // Both give 32 raw bytes.
 std::string sha256(std::string_view text);

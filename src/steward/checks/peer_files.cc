@@ -5,7 +5,6 @@
 
 #include "lib/base/text.h"
 #include "postgres/formats/data_page.h"
-#include "postgres/server/rendering.h"
 #include "postgres/sql/own_session.h"
 #include "steward/policy/accounts.h"
 
@@ -72,13 +71,7 @@ Async<std::unique_ptr<sql::Connection>> log_in_to_peer(const Tools& tools, api::
     const AgentConfig& agent = tools.settings.agent;
     const Credentials& user =
         agent.postgres.rewind.username.empty() ? agent.postgres.superuser : agent.postgres.rewind;
-    const Upstream address{.host = peer.host, .port = peer.port, .offers_tls = peer.tls.value_or(true)};
-    sql::ConnectionParameters parameters = postgres::replication_conninfo(agent, address);
-    postgres::add_options(parameters, user, address);
-    parameters["user"] = user.username;
-    parameters["passfile"] = postgres::password_file_path(agent);
-    parameters["dbname"] = care::kHomeDatabase;
-    parameters["application_name"] = "pgherd steward";
+    sql::ConnectionParameters parameters = tools.login_at(peer, user, std::string(care::kHomeDatabase));
     parameters["options"] = sql::usual_settings() + " -c search_path=pg_catalog -c statement_timeout=20s";
     co_return co_await sql::Connection::open(std::move(parameters), after(kPeerLogin));
 }

@@ -60,6 +60,18 @@ Async<std::unique_ptr<sql::Connection>> Tools::connect(std::string database, Ins
     return connect_as_superuser(settings.agent, std::move(database), deadline, std::move(application_name));
 }
 
+sql::ConnectionParameters Tools::login_at(const api::ClusterMember& peer, const Credentials& user,
+                                          std::string database) const {
+    const Upstream address{.host = peer.host, .port = peer.port, .offers_tls = peer.tls.value_or(true)};
+    sql::ConnectionParameters parameters = postgres::replication_conninfo(settings.agent, address);
+    postgres::add_options(parameters, user, address);
+    parameters["user"] = user.username;
+    parameters["passfile"] = postgres::password_file_path(settings.agent);
+    parameters["dbname"] = std::move(database);
+    parameters["application_name"] = "pgherd steward";
+    return parameters;
+}
+
 Async<std::unique_ptr<sql::Connection>> connect_as_superuser(const AgentConfig& agent, std::string database,
                                                              Instant deadline, std::string application_name) {
     PGHERD_CO_TRY(auto parameters, login_at_server(agent, std::move(database), std::move(application_name)));

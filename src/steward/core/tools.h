@@ -1,6 +1,7 @@
 // What duties work with. It all outlives them.
 #pragma once
 
+#include "cluster/api/cluster_status.h"
 #include "lib/eventloop/loop.h"
 #include "lib/ports/log.h"
 #include "postgres/sql/connection.h"
@@ -29,6 +30,9 @@ struct Tools {
     // primary.
     Async<std::unique_ptr<sql::Connection>> connect(std::string database, Instant deadline,
                                                     std::string application_name = "pgherd steward") const;
+    // What libpq needs to log in to another member's server as one of the agent's users.
+    sql::ConnectionParameters login_at(const api::ClusterMember& peer, const Credentials& user,
+                                       std::string database) const;
 };
 
 // Tools::connect() for other processes of the member.

@@ -22,9 +22,10 @@ using namespace std::chrono_literals;
 
 constexpr Duration kCheckTimeout = 5s;
 constexpr Duration kLookForRole = 1s;  // no event announces that the primary has created it
-// The gateway exits by itself after `drain`. The minimum leaves room to raise `drain` without a restart.
+// The gateway exits by itself after `linger` and `drain`. The minimum leaves room to raise them without a
+// restart.
 constexpr Duration kAfterDrain = 5s;
-constexpr Duration kLeastKillDelay = 20s;
+constexpr Duration kLeastKillDelay = 30s;
 
 Result<supervise::Service> gateway_service(const Settings& settings, const GatewayWish& wish) {
     PGHERD_TRY(const postgres::Identity identity, postgres::find_identity(settings.agent.postgres.run_as));
@@ -36,7 +37,7 @@ Result<supervise::Service> gateway_service(const Settings& settings, const Gatew
     if (identity.change) service.owner.user = identity.user;
     service.backoff_delay = 10ms;
     service.backoff_limit = 2s;
-    service.kill_delay = std::max(kLeastKillDelay, wish.drain + kAfterDrain);
+    service.kill_delay = std::max(kLeastKillDelay, wish.linger + wish.drain + kAfterDrain);
     return service;
 }
 

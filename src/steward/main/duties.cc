@@ -17,6 +17,7 @@
 #include "steward/duties/restart_duty.h"
 #include "steward/duties/sequences_duty.h"
 #include "steward/duties/server_log_duty.h"
+#include "steward/duties/warm_up_duty.h"
 #include "steward/gateway/gateway_duty.h"
 #include "steward/gateway/lost_hosts_duty.h"
 #include "steward/import_sql/workplace.h"
@@ -37,6 +38,7 @@ std::vector<std::unique_ptr<Duty>> make_duties(const Tools& tools) {
     duties.push_back(make_standby_pooler_duty(tools, pooler_files));
     duties.push_back(make_gateway_duty(tools));
     duties.push_back(std::make_unique<LostHostsDuty>(tools));
+    duties.push_back(std::make_unique<WarmUpDuty>(tools));
     duties.push_back(std::make_unique<SequencesDuty>(tools));
     duties.push_back(std::make_unique<DiskDuty>(tools));
     if (!tools.settings.machines_report.empty()) duties.push_back(std::make_unique<MachinesDuty>(tools));

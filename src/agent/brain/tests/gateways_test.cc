@@ -4,6 +4,7 @@
 
 #include "agent/brain/rest_bodies.h"
 #include "cluster/spec/care.h"
+#include "postgres/scram/scram.h"
 #include "rest_state.h"
 
 namespace pgherd::agent {
@@ -13,7 +14,7 @@ using namespace std::chrono_literals;
 
 class GatewaysTest : public ::testing::Test {
   protected:
-    GatewaysTest() { gateways_.configure({.enabled = true, .drain = 3s}); }
+    GatewaysTest() { gateways_.configure({.gateway = {.enabled = true, .drain = 3s}}); }
     void report(const std::string& name, bool ready) {
         ASSERT_TRUE(gateways_.take({.name = name, .ready = ready}, "10.0.0.9", now_, memory_));
     }
@@ -69,6 +70,52 @@ TEST_F(GatewaysTest, GetTimeToPrepareUnlessTheyAreTooOldForThat) {
     EXPECT_EQ(say("g1", true), 4s) << "that report may have been sent for the previous stop";
     EXPECT_EQ(say("g1", false), 4s);
     EXPECT_EQ(say("g1", true), 0s);
+}
+
+TEST_F(GatewaysTest, CountInADryRunOnlyIfTheyHavePreparedForIt) {
+    const api::Forecast forecast{.sessions = {.moved = 3}};
+    const auto say = [&](const std::string& name, bool prepared) {
+        EXPECT_TRUE(gateways_.take({.name = name, .prepared = prepared, .forecast = forecast}, "10.0.0.9",
+                                   now_, memory_));
+    };
+    say("early", true);
+    say("g1", false);
+    gateways_.begin_dry_run(MemberName("c2"), now_);
+    say("g1", true);
+    EXPECT_FALSE(gateways_.entries().at("g1").report.forecast) << "everybody may read the reports";
+    const api::DryRunResult result = gateways_.end_dry_run();
+    EXPECT_EQ(result.gateways.at("g1"), forecast);
+    EXPECT_FALSE(result.gateways.at("early"));
+}
+
+TEST_F(GatewaysTest, OfAnApplicationNeitherCrowdOutOthersNorFailTheStatusNorGetCancelRequests) {
+    const auto add = [&](std::size_t number) {
+        return gateways_.take({.name = fmt::format("app/{}", number),
+                               .user = "app",
+                               .port = 7432,
+                               .listens = number == 0,
+                               .trouble = "no login"},
+                              "10.0.0.9", now_, memory_);
+    };
+    for (std::size_t number = 0; number < Gateways::kMaxGateways; ++number) ASSERT_TRUE(add(number));
+    EXPECT_FALSE(add(Gateways::kMaxGateways));
+    report("g1", false);
+    EXPECT_EQ(gateways_.troubles(), "");
+    EXPECT_TRUE(gateways_.warnings().contains("gateway app/0 cannot serve clients"));
+    const std::vector<api::GatewayPeer> peers = gateways_.peers_of("g1");
+    ASSERT_EQ(peers.size(), 1);
+    EXPECT_EQ(peers.front().port, 0);
+}
+
+TEST_F(GatewaysTest, HaveNoPasswordForAUserWhoMayNotLogIn) {
+    const std::string verifier = scram_verifier("secret", "salt").value();
+    gateways_.configure({.users = {{"app", {.password = verifier}},
+                                   {"dropped", {.password = verifier, .absent = true}},
+                                   {"locked", {.password = verifier, .login = false}},
+                                   {"without", {}}}});
+    EXPECT_NE(gateways_.password_of("app"), "");
+    for (const char* user : {"dropped", "locked", "without", "unknown", ""})
+        EXPECT_EQ(gateways_.password_of(user), "") << user;
 }
 
 TEST_F(GatewaysTest, AreNotWaitedForAgainIfTheyWereSilentDuringThePreparation) {
@@ -202,7 +249,7 @@ TEST(RestGateway, TheLeaderHasACheckOfThem) {
     AgentState state = with_gateways(primary());
     state.gateways.forget_all();
     EXPECT_EQ(gateways_check(state), "");
-    state.gateways.configure({.enabled = true});
+    state.gateways.configure({.gateway = {.enabled = true}});
     EXPECT_EQ(gateways_check(state), "OK no gateway is reporting");
 }
 

@@ -136,6 +136,9 @@ class NotedCommands : public Commands, public UpgradeCommands, public SiteComman
         note("switchover", answer);
     }
     void cancel_switchover(Answer answer) override { note("cancel switchover", answer); }
+    void check_switchover(MemberName candidate, Answer answer) override {
+        note("check switchover to " + candidate.text(), answer);
+    }
     void pooler_holds(const MemberName& member, Answer answer) override {
         note("pooler of " + member.text() + " holds", answer);
     }

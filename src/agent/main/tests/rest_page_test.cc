@@ -17,7 +17,7 @@ ReferencePage::Rows route_rows() {
     for (const std::string_view path : page::paths()) routes.push_back({"GET", path});
     ReferencePage::Rows rows;
     for (const auto& [method, path, caller] : routes) {
-        const char* access = !caller ? "open" : caller == agent::Caller::member ? "member" : "admin";
+        const char* access = !caller ? "open" : caller == agent::Caller::anyone ? "admin" : "member";
         const std::string name = as_code(std::string(method) + " " + std::string(path));
         EXPECT_TRUE(rows.insert({name, {access}}).second) << name << " is in two tables of the router";
     }

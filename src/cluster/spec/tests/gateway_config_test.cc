@@ -13,6 +13,16 @@ TEST(GatewayConfig, IsReadBackAsItWasRendered) {
     EXPECT_EQ(render_gateway_config(read_gateway_config(text, "gateway.yml").value()), text);
 }
 
+TEST(GatewayConfig, OfAnApplicationHasNoOtherCredentials) {
+    const auto read = [](const std::string& more) {
+        return read_gateway_config("listen: db1\nmembers: [http://db1]\npassword_file: /p\n" + more,
+                                   "gateway.yml");
+    };
+    EXPECT_EQ(read("user: shop\nother_users: {reports: /r}").value().other_users.at("reports"), "/r");
+    EXPECT_TRUE(read("other_users: {reports: /r}").error().message.contains("requires user"));
+    EXPECT_TRUE(read("user: shop\nrest_username: admin").error().message.contains("together with user"));
+}
+
 TEST(GatewayConfig, AnErrorNamesEachMistake) {
     const std::string errors =
         read_gateway_config("lisen: db1\nmembers: [db1]\n", "gateway.yml").error().message;

@@ -1,0 +1,128 @@
+"""A gateway that has only an application's password, and a gateway that is stopping."""
+import base64
+import contextlib
+import hashlib
+import hmac
+import json
+import pathlib
+import signal
+import ssl
+import subprocess
+import urllib.error
+import urllib.request
+
+import pytest
+
+from herdtest import paths, processes, wire
+from herdtest.gateways import PASSWORD, cluster
+from herdtest.waiting import wait_for
+
+PORT = 17432
+
+
+@pytest.fixture(scope="module")
+def herd():
+    with cluster(members=2, users={"other": {}}, tls={"required": True}, gateway={"linger": "1min"}) as herd:
+        herd.sql(f"create role by_sql login password '{PASSWORD}'")
+        yield herd
+
+
+def ca_of(herd):
+    return f"{herd.directory}/member-1/tls/ca.crt"
+
+
+def api_of(herd, member):
+    return f"https://127.0.0.1:{herd.port(member, 'rest_port')}"
+
+
+@contextlib.contextmanager
+def gateway(herd, folder, **keys):
+    password, file = folder / "password", folder / "gateway.yml"
+    password.write_text(PASSWORD + "\n")
+    file.write_text(json.dumps({"name": "web", "listen": f"127.0.0.1:{PORT}", "members": [api_of(herd, "member-1")], "user": "app",
+                                "password_file": str(password), "rest_ca_file": ca_of(herd), "sslmode": "verify-full",
+                                "sslrootcert": ca_of(herd), **keys}))
+    with open(folder / "log", "w") as log:
+        process = subprocess.Popen([paths.PGHERD, "gateway", file], stdout=log, stderr=log)
+    try:
+        yield process
+    finally:
+        process.kill()
+        process.wait()
+        print((folder / "log").read_text())
+
+
+@contextlib.contextmanager
+def session(user="app", password=PASSWORD):
+    with wait_for("the port", lambda: wire.Client(PORT)) as client:
+        yield client.log_in(user, password, database="postgres")
+
+
+def wait_known(herd):
+    wait_for("its report", lambda: any((each["name"], each.get("user")) == ("app/web", "app")
+                                       for each in json.loads(herd.get("gateway"))["gateways"]))
+
+
+def test_it_admits_only_its_users_and_moves_their_sessions(herd, tmp_path):
+    with gateway(herd, tmp_path, other_users={"by_sql": str(tmp_path / "password")}), session() as own, session("by_sql") as further:
+        for user, password in ("other", PASSWORD), ("app", "wrong"):
+            with pytest.raises(wire.ServerError, match="28P01"), session(user, password):
+                pass
+        own.run("set app.tenant = 'acme'; listen jobs")
+        wait_known(herd)
+        herd.switchover()
+        assert own.run("select current_setting('app.tenant'), pg_listening_channels(), pg_is_in_recovery()") == [("acme", "jobs", "f")]
+        assert further.value("select ssl from pg_stat_ssl where pid = pg_backend_pid()") == "t"
+
+
+def test_its_key_is_good_only_for_its_own_reports(herd):
+    def ask(method, path, user, body):
+        request = urllib.request.Request(api_of(herd, herd.leader()) + path, json.dumps(body).encode(), method=method,
+                                         headers={"Authorization": "Basic " + base64.b64encode(f"{user}:{key}".encode()).decode()})
+        try:
+            return urllib.request.urlopen(request, context=ssl.create_default_context(cafile=ca_of(herd))).status
+        except urllib.error.HTTPError as refusal:
+            return refusal.code
+
+    server_key = base64.b64decode(herd.sql("select rolpassword from pg_authid where rolname = 'app'").split(":")[-1])
+    key = hmac.new(server_key, b"gateway report", hashlib.sha256).hexdigest()
+    assert ask("PUT", "/gateway", "app", {"name": "app/mine", "leaving": True}) == 200
+    assert ask("PUT", "/gateway", "app", {"name": "member-1", "leaving": True}) == 400
+    assert ask("PUT", "/gateway", "other", {"name": "other/mine", "leaving": True}) == 401
+    for path in "/switchover", "/switchover/check", "/switchover/ready", "/restart":
+        assert ask("POST", path, "app", {}) == 401, path
+
+
+def test_it_does_not_run_for_a_user_whom_the_leader_cannot_check(herd, tmp_path):
+    with gateway(herd, tmp_path, user="by_sql") as process:
+        assert process.wait(30) == 1
+    assert 'user "by_sql" must have the same password in the cluster spec' in (tmp_path / "log").read_text()
+
+
+def test_a_stopping_gateway_refuses_connections_and_still_moves_its_sessions(herd):
+    def is_closed():
+        with contextlib.suppress(ConnectionRefusedError), wire.Client(herd.port()):
+            return False
+        return True
+
+    stopping = herd.gateways()["member-1"]
+    with herd.session() as client:
+        client.run("set app.tenant = 'acme'")
+        processes.send(stopping, signal.SIGTERM)
+        wait_for("a closed port", is_closed)
+        herd.switchover()
+        assert client.value("show app.tenant") == "acme"
+    wait_for("its exit", lambda: not processes.alive(stopping), 10)
+
+
+def test_sessions_move_with_a_new_password(herd, tmp_path):
+    with gateway(herd, tmp_path), session() as client:
+        wait_known(herd)
+        before = herd.sql("select rolpassword from pg_authid where rolname = 'app'")
+        pathlib.Path(herd.parent, "password").write_text("rotated")
+        herd.ctl("apply", "--force", herd.document)
+        wait_for("the new password", lambda: herd.sql("select rolpassword from pg_authid where rolname = 'app'") != before)
+        (tmp_path / "password").write_text("rotated")
+        wait_for("an accepted report", lambda: "app/web" not in herd.ctl("switchover", "--dry-run"))
+        herd.switchover()
+        assert client.value("select pg_is_in_recovery()") == "f"
