@@ -314,6 +314,10 @@ spec:
                     x-kubernetes-int-or-string: true
                     description: "How long a switchover or a restart waits for open transactions to finish. Default: 3s."
                     pattern: "^[0-9.]+( ?[A-Za-z]+( ?[0-9.]+ ?[A-Za-z]+)*)?$"
+                  linger:
+                    x-kubernetes-int-or-string: true
+                    description: "How long a gateway that is stopping still serves its open sessions, so that pools can replace them. Default: 10s."
+                    pattern: "^[0-9.]+( ?[A-Za-z]+( ?[0-9.]+ ?[A-Za-z]+)*)?$"
                   maxLag:
                     x-kubernetes-int-or-string: true
                     description: "The maximum replication lag of a standby that receives sessions from the read-only port. Default: 16MB."

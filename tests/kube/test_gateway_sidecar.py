@@ -12,7 +12,7 @@ from herdtest import paths
 from operated import Operated
 from testbed.waiting import wait_for
 
-pytestmark = [pytest.mark.long, pytest.mark.skipif(not agents.is_judged(), reason="only pgherd has an operator")]
+pytestmark = pytest.mark.skipif(not agents.is_judged(), reason="only pgherd has an operator")
 
 # It prints the address of each server that its one session has been on.
 APPLICATION = r"""
@@ -36,8 +36,9 @@ def test_a_session_outlasts_a_rolling_update(kube, namespace, tmp_path):
     kube.apply(json.dumps({"apiVersion": "v1", "kind": "List", "items": [config_map, pod]}), f"--namespace={namespace}")
 
     def lines():
-        return kube.kubectl(f"--namespace={namespace}", "logs", "web", "--container=application").splitlines()
-    wait_for("the application's first rows", lines, 120)
+        return kube.kubectl(f"--namespace={namespace}", "logs", "web", "--container=application", check=False).splitlines()
+    wait_for("the application's first rows", lines, 60,
+             hint=lambda: kube.kubectl(f"--namespace={namespace}", "logs", "web", "--container=gateway", check=False))
     members = pg.lives()
     pg.change(podLabels={"rolled": "yes"})
     assert not set(pg.lives().items()) & set(members.items())
