@@ -15,14 +15,15 @@ import pytest
 
 from herdtest import paths, processes, wire
 from herdtest.gateways import PASSWORD, cluster
-from herdtest.waiting import wait_for
+from herdtest.local import pgherd
+from herdtest.waiting import meanwhile, wait_for
 
 PORT = 17432
 
 
 @pytest.fixture(scope="module")
 def herd():
-    with cluster(members=2, users={"other": {}}, tls={"required": True}, gateway={"linger": "1min"}) as herd:
+    with cluster(members=2, users={"other": {}, "limited": {"connections": 1, "reads": ["app"]}}, tls={"required": True}, gateway={"linger": "1min"}) as herd:
         herd.sql(f"create role by_sql login password '{PASSWORD}'")
         yield herd
 
@@ -55,11 +56,11 @@ def gateway(herd, folder, **keys):
 @contextlib.contextmanager
 def session(user="app", password=PASSWORD):
     with wait_for("the port", lambda: wire.Client(PORT)) as client:
-        yield client.log_in(user, password, database="postgres")
+        yield client.log_in(user, password, database="app" if user == "limited" else "postgres")
 
 
-def wait_known(herd):
-    wait_for("its report", lambda: any((each["name"], each.get("user")) == ("app/web", "app")
+def wait_known(herd, user="app"):
+    wait_for("its report", lambda: any((each["name"], each.get("user")) == (f"{user}/web", user)
                                        for each in json.loads(herd.get("gateway"))["gateways"]))
 
 
@@ -93,10 +94,46 @@ def test_its_key_is_good_only_for_its_own_reports(herd):
         assert ask("POST", path, "app", {}) == 401, path
 
 
-def test_it_does_not_run_for_a_user_whom_the_leader_cannot_check(herd, tmp_path):
-    with gateway(herd, tmp_path, user="by_sql") as process:
-        assert process.wait(30) == 1
-    assert 'user "by_sql" must have the same password in the cluster spec' in (tmp_path / "log").read_text()
+@pytest.mark.parametrize(("keys", "error"), [({"user": "by_sql"}, 'user "by_sql" must have the same password in the cluster spec'),
+                                             ({"user": "nobody"}, "password authentication failed"),
+                                             ({"database": "missing"}, 'database "missing" does not exist'),
+                                             ({"rest_ca_file": "/missing"}, "/missing")])
+def test_it_exits_if_it_cannot_work_as_configured(herd, tmp_path, keys, error):
+    with gateway(herd, tmp_path, **keys) as process:
+        assert process.wait(10) == 1
+    assert error in (tmp_path / "log").read_text()
+
+
+def test_a_user_who_is_removed_from_the_file_is_not_logged_in_again(herd, tmp_path):
+    with gateway(herd, tmp_path, other_users={"by_sql": str(tmp_path / "password")}), session("by_sql") as client:
+        wait_known(herd)
+        file = tmp_path / "gateway.yml"
+        file.write_text(json.dumps({**json.loads(file.read_text()), "other_users": {}}))
+        wait_for("the reload", lambda: "no longer admits" in herd.ctl("switchover", "--dry-run"))
+        herd.switchover()
+        with pytest.raises(wire.ServerError, match="57P01.*no longer admits"):
+            client.read()
+
+
+def test_without_its_own_session_it_still_waits_for_the_listeners_of_others(herd, tmp_path):
+    def notify(ended):
+        while not ended.is_set():
+            sender.run(f"notify jobs, '{len(sent)}'")
+            sent.append(str(len(sent)))
+    sent = []
+    herd.wait_for_voters()
+    with gateway(herd, tmp_path, user="limited"), contextlib.ExitStack() as stack:
+        wait_known(herd, "limited")
+        herd.sql("select pg_terminate_backend(pid, 5000) from pg_stat_activity where usename = 'limited'")
+        sender = stack.enter_context(session("limited"))
+        listeners = [stack.enter_context(herd.session("member-2")) for _ in range(20)]
+        for listener in listeners:
+            listener.run("listen jobs")
+        with meanwhile(notify):
+            herd.switchover()
+        for listener in listeners:
+            listener.run("select")
+            assert [payload for _, payload, _ in listener.notifications] == sent
 
 
 def test_a_stopping_gateway_refuses_connections_and_still_moves_its_sessions(herd):
@@ -115,14 +152,32 @@ def test_a_stopping_gateway_refuses_connections_and_still_moves_its_sessions(her
     wait_for("its exit", lambda: not processes.alive(stopping), 10)
 
 
-def test_sessions_move_with_a_new_password(herd, tmp_path):
-    with gateway(herd, tmp_path), session() as client:
+def test_sessions_move_with_a_new_password_but_a_listener_that_nobody_has_waited_for_ends(herd, tmp_path):
+    with gateway(herd, tmp_path), session() as client, session() as listener, herd.session(user="other", database="postgres") as busy:
+        listener.run("listen jobs")
         wait_known(herd)
         before = herd.sql("select rolpassword from pg_authid where rolname = 'app'")
         pathlib.Path(herd.parent, "password").write_text("rotated")
+        herd.write_document(**{**json.loads(pathlib.Path(herd.document).read_text()),
+                               "users": {"app": {"password_file": f"{herd.parent}/password"}}})
         herd.ctl("apply", "--force", herd.document)
         wait_for("the new password", lambda: herd.sql("select rolpassword from pg_authid where rolname = 'app'") != before)
-        (tmp_path / "password").write_text("rotated")
-        wait_for("an accepted report", lambda: "app/web" not in herd.ctl("switchover", "--dry-run"))
         herd.switchover()
+        busy.run("notify jobs")
+        (tmp_path / "password").write_text("rotated")
+        with pytest.raises(wire.ServerError, match="57P01"):
+            listener.read()
         assert client.value("select pg_is_in_recovery()") == "f"
+        wait_known(herd)
+
+
+def test_it_does_not_give_up_tls_when_the_cluster_does(tmp_path):
+    with cluster(tls={"enabled": False}) as herd, gateway(herd, tmp_path):
+        wait_for("its refusal", lambda: "does not offer SSL" in (tmp_path / "log").read_text(), 10)
+
+
+def test_down_does_not_wait_for_clients_to_leave():
+    with cluster(members=2, gateway={"linger": "1h"}) as herd, herd.session() as client:
+        pgherd("down", "--dir", herd.directory, patience=30)
+        with pytest.raises(wire.ServerError, match="57P01"):
+            client.read()

@@ -105,12 +105,16 @@ Duration Gateways::patience_for(const Entry& entry, std::optional<Instant> since
 }
 
 // One that has been silent throughout the preparation is gone, and would only prolong the others' pause.
+bool Gateways::is_gone(const Entry& entry, const ha::Memory& memory) {
+    return memory.poolers_asked && memory.preparation && entry.report.prepared &&
+           entry.heard < memory.preparation->since;
+}
+
 Duration Gateways::patience(const ha::Memory& memory) const {
     const auto wait = current_wait(memory);
     Duration longest{};
     for (const auto& [name, entry] : entries_) {
-        const bool gone = entry.report.prepared && entry.heard < current_preparation(memory);
-        if (!wait || (entry.ready_for != wait && !gone))
+        if (!wait || (entry.ready_for != wait && !is_gone(entry, memory)))
             longest = std::max(longest, patience_for(entry, wait));
     }
     return longest;
@@ -127,12 +131,12 @@ Duration Gateways::preparation_patience(const ha::Memory& memory) const {
 }
 
 // A cancel request holds another session's secret, so none is forwarded to an application's gateway.
-std::vector<api::GatewayPeer> Gateways::peers_of(const std::string& name) const {
+std::vector<api::GatewayPeer> Gateways::peers_of(const std::string& name, const ha::Memory& memory) const {
     std::vector<api::GatewayPeer> peers;
     for (const auto& [other, entry] : entries_) {
         const api::GatewayReport& report = entry.report;
         const std::uint16_t port = report.user.empty() ? report.port : 0;
-        if (other != name && (port != 0 || report.listens))
+        if (other != name && (port != 0 || report.listens) && !is_gone(entry, memory))
             peers.push_back({other, entry.host, port, report.listens, report.user});
     }
     return peers;

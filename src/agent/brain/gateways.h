@@ -54,7 +54,7 @@ class Gateways {
     // See Observation::gateway_patience.
     Duration patience(const ha::Memory& memory) const;
     Duration preparation_patience(const ha::Memory& memory) const;
-    std::vector<api::GatewayPeer> peers_of(const std::string& name) const;
+    std::vector<api::GatewayPeer> peers_of(const std::string& name, const ha::Memory& memory) const;
     const std::map<std::string, Entry>& entries() const { return entries_; }
     bool enabled() const { return enabled_; }
     // "2 gateways with 48 clients"
@@ -65,6 +65,7 @@ class Gateways {
     std::string warnings() const;
 
   private:
+    static bool is_gone(const Entry& entry, const ha::Memory& memory);
     std::optional<Instant> current_preparation(const ha::Memory& memory) const;
     Duration patience_for(const Entry& entry, std::optional<Instant> since) const;
 

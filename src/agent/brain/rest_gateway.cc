@@ -51,8 +51,9 @@ void put_gateway(WriteCall call) {
         (!report->name.starts_with(prefix) || report->name.find('/', prefix.size()) != std::string::npos))
         return call.reply(
             text_answer(400, fmt::format(R"("name" must be "{}" and a name without a slash)", prefix)));
-    const api::GatewayAnswer answer{.peers = call.state.gateways.peers_of(report->name),
-                                    .login = call.state.steward.report.duty("pooler_login").login};
+    const api::GatewayAnswer answer{
+        .peers = call.state.gateways.peers_of(report->name, call.state.decision.memory),
+        .login = call.state.steward.report.duty("pooler_login").login};
     const Status taken = call.commands.take_gateway_report(std::move(*report), call.request.peer_address);
     if (!taken) return call.reply(text_answer(503, taken.error().message));
     call.reply({200, write_json(answer), "application/json", {}});

@@ -102,6 +102,7 @@ void Gateway::update_routes() {
         ++epoch_;
         census_changed_.notify();
         if (primary) tasks_.spawn(reopen(epoch_));
+        if (report_password_.empty()) tasks_.spawn(renew_report_password());
         if (stopping_since_) linger();
     }
     // The session on the next primary is opened while that is still being promoted.
@@ -148,8 +149,11 @@ asio::awaitable<void> Gateway::reopen(std::uint64_t epoch) {
                         {},         is_current};
     if (stopped_in_order_)
         std::ranges::copy_if(peers_, std::back_inserter(reopening.peers), &api::GatewayPeer::listens);
+    Instant unpromoted = primary_since_;
+    reopening.still_in_recovery = [&unpromoted] { unpromoted = boottime_now(); };
     if (!co_await wait_until_promoted(reopening)) co_return;
     if (report_password_.empty()) tasks_.spawn(renew_report_password());
+    view_.listeners_by = is_known_ ? unpromoted + kOwnListeners : Instant::min();
     view_.promoted = true;
     publish();
     if (!co_await wait_until_open(reopening)) co_return;
@@ -211,7 +215,8 @@ void Gateway::shut_down() {
 void Gateway::linger() {
     if (view_.closing) return;
     Instant ends = *stopping_since_ + view_.wish.linger;
-    if (!primary_) ends = std::min(ends, primary_since_ + kLongestPause);
+    const bool has_successor = watch_.cluster().members.size() > 1;
+    if (!primary_) ends = std::min(ends, primary_since_ + (has_successor ? kLongestPause : Duration()));
     exit_timer_ = loop_.clock().call_at(ends, [this] {
         const Timer fired = std::move(exit_timer_);
         view_.closing = true;

@@ -42,7 +42,7 @@ class Gateway {
 
     // --- gateway_reports.cc
     void use_credentials();
-    asio::awaitable<void> renew_report_password();
+    asio::awaitable<void> renew_report_password(bool was_refused = false);
     void report_failed(const std::string& leader, const Error& error);
     void census_changed();
     void report();
@@ -80,6 +80,7 @@ class Gateway {
     std::vector<api::GatewayPeer> peers_;
     bool introduced_ = false;         // to the peers that were there first
     std::set<std::string> informed_;  // members that have had sessions lately, and so get reports
+    bool is_known_ = false;           // the leader has accepted the latest report
     std::string report_trouble_;
     // Of an application's gateway:
     std::string report_password_;

@@ -15,6 +15,15 @@ constexpr Duration kNoProgress = std::chrono::seconds(1);
 constexpr Duration kWhileBusy = std::chrono::milliseconds(200);
 constexpr Duration kTroubleCounts = std::chrono::seconds(10);
 
+Error unaccepted(const std::string& user) {
+    return fail(
+               ErrorCode::denied,
+               fmt::format(
+                   R"(the leader does not accept this gateway; user "{}" must have the same password in the cluster spec)",
+                   user))
+        .error();
+}
+
 }  // namespace
 
 void Gateway::use_credentials() {
@@ -23,19 +32,27 @@ void Gateway::use_credentials() {
     watch_.configure(ctl, settings_.config.members);
 }
 
-asio::awaitable<void> Gateway::renew_report_password() {
+asio::awaitable<void> Gateway::renew_report_password(bool was_refused) {
     if (!settings_.is_for_application() || !primary_ || std::exchange(renews_password_, true)) co_return;
     const std::string member = primary_->member;
     const Result<std::string> password = co_await derive_report_password(settings_, *primary_);
     renews_password_ = false;
     if (!password) co_return report_failed(member, password.error());
-    if (std::exchange(report_password_, *password) == *password) co_return;
+    if (std::exchange(report_password_, *password) == *password) {
+        if (was_refused) report_failed(member, unaccepted(settings_.config.user));
+        co_return;
+    }
     use_credentials();
     reporter_.repeat();
     report();
 }
 
+// A mistake in an application's gateway would otherwise show only at the next switchover.
 void Gateway::report_failed(const std::string& leader, const Error& error) {
+    if (error.code == ErrorCode::denied && settings_.is_for_application() && !was_accepted_) {
+        outcome_ = std::unexpected(error);
+        return loop_.stop();
+    }
     if (std::exchange(report_trouble_, error.message) != error.message)
         log_.warning("report-failed", fmt::format("{} will not wait for this gateway before a switchover: {}",
                                                   leader, error.message));
@@ -121,21 +138,17 @@ void Gateway::answered(const std::string& api_url, Result<api::GatewayAnswer> an
     if (stopping_since_) report();
     const api::ClusterMember* leader = watch_.cluster().leader();
     if (view_.closing || !leader || leader->api_url != api_url) return;
-    if (!answer && answer.error().code == ErrorCode::denied && settings_.is_for_application()) {
-        if (!was_accepted_) {
-            outcome_ = fail(fmt::format(
-                R"({} does not accept this gateway ({}); user "{}" must have the same password in the cluster spec)",
-                leader->name, answer.error().message, settings_.config.user));
-            return loop_.stop();
-        }
-        tasks_.spawn(renew_report_password());
-    }
+    // A new leader has not heard from all gateways yet, and the former one's list says whom to wait for.
+    const bool counts = view_.open || view_.routes.stopping.contains(leader->name);
+    const bool is_denied = !answer && answer.error().code == ErrorCode::denied;
+    // The agent of a leader that stops may exit before the next one leads.
+    if (counts && (answer || is_denied || view_.open)) is_known_ = answer.has_value();
+    if (is_denied && settings_.is_for_application()) return tasks_.spawn(renew_report_password(true));
     if (!answer) return report_failed(leader->name, answer.error());
     report_trouble_.clear();
     was_accepted_ = true;
     if (!answer->login.empty() && !settings_.is_for_application()) directory_.learn_login(answer->login);
-    // A new leader has not heard from all gateways yet, and the former one's list says whom to wait for.
-    if (!view_.open && !view_.routes.stopping.contains(leader->name)) return;
+    if (!counts) return;
     peers_ = std::move(answer->peers);
     view_.peers.clear();
     for (const api::GatewayPeer& peer : peers_)

@@ -77,6 +77,7 @@ Async<void> OwnSession::open() {
     for (const OwnLogins::Login& login : {logins_.proven, OwnLogins::Login{config.login, settings_.password},
                                           OwnLogins::Login{logins_.announced, settings_.password}})
         if (!login.role.empty() && std::ranges::count(candidates, login) == 0) candidates.push_back(login);
+    const bool may_lack_tls = server_.may_lack_tls && !settings_.server_tls.always;
     Status outcome;
     for (const OwnLogins::Login& login : candidates) {
         sql::ConnectionParameters parameters{
@@ -86,8 +87,8 @@ Async<void> OwnSession::open() {
             {"password", login.password},
             {"dbname", config.database.empty() ? "postgres" : config.database},
             {"application_name", application_name(config.name, false)},
-            {"sslmode", server_.may_lack_tls ? "prefer" : config.sslmode},
-            {"sslrootcert", server_.may_lack_tls ? "" : config.sslrootcert},
+            {"sslmode", may_lack_tls ? "prefer" : config.sslmode},
+            {"sslrootcert", may_lack_tls ? "" : config.sslrootcert},
             {"gssencmode", "disable"},
             {"keepalives_idle", "5"},
             {"keepalives_interval", "2"},

@@ -10,14 +10,13 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Duration kOwnListeners = 10s;  // a listener that is later than this is ended
-constexpr Duration kOwnLogin = 15s;      // in a new cluster, a steward has to create it first
-constexpr Duration kPromotion = 5s;      // after this, the sessions find out by themselves
+constexpr Duration kOwnLogin = 15s;  // in a new cluster, a steward has to create it first
+constexpr Duration kPromotion = 5s;  // after this, the sessions find out by themselves
 constexpr Duration kAllSessions = 60s;
 constexpr Duration kNextSession = 3s;
 // Concurrent logins share the processors, so each one delays the first to finish.
 constexpr Duration kPerConcurrentLogin = 20ms;
-constexpr Duration kPeerListeners = 5s;
+constexpr Duration kPeerListeners = kOwnListeners + 1s;
 constexpr Duration kLookAgain = 5ms;
 constexpr Duration kSuspectPeer = 100ms;
 constexpr Duration kPeerAnswer = 500ms;
@@ -54,7 +53,7 @@ asio::awaitable<void> wait_for_peers(const Reopening& reopening, OwnSession& ses
                 "application_name = $1 AND "
                 "(usename::text = $2 OR starts_with(usename, 'pgherd_pooler'))",
                 {OwnSession::application_name(peer.name, true), peer.user});
-            if (!ready || !ready->rows.empty()) break;
+            if (ready && !ready->rows.empty()) break;
             if (peer.port != 0 && boottime_now() >= check_at) {
                 if (!co_await is_running(peer)) break;
                 check_at = after(kSuspectPeer);
@@ -73,6 +72,7 @@ asio::awaitable<bool> wait_until_promoted(Reopening reopening) {
     while (reopening.is_current() && !reopening.standby_cluster && boottime_now() < patience) {
         const auto recovers = co_await session->query("SELECT WHERE pg_is_in_recovery()");
         if (!recovers || recovers->rows.empty()) break;
+        if (reopening.is_current()) reopening.still_in_recovery();
         co_await pause_for(kLookAgain);
     }
     co_return reopening.is_current();
@@ -83,7 +83,9 @@ asio::awaitable<bool> wait_until_open(Reopening reopening) {
     const std::shared_ptr<OwnSession> session = reopening.directory.session_on(reopening.primary);
     co_await wait_for_none(reopening, &Census::parked_listeners, began + kOwnListeners);
     if (!reopening.is_current()) co_return false;
-    if (co_await session->show_ready()) co_await wait_for_peers(reopening, *session);
+    // Without its own session, this gateway and its peers wait for each other until their time is up.
+    static_cast<void>(co_await session->show_ready());
+    co_await wait_for_peers(reopening, *session);
     // Running sessions would starve the remaining logins. So all sessions are held until those with a request
     // are back, or until their number has stopped falling.
     Instant deadline;

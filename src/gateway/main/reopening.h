@@ -3,6 +3,8 @@
 // A notification reaches only the sessions that are listening when it is committed. So no session of any
 // gateway may write before the listeners of all gateways are back. The gateways tell each other through the
 // new primary itself: each renames its own session there when its listeners are in place.
+// They wait only for a gateway that the former leader knew, and only for so long. Any listener that is not
+// back by then is ended.
 #pragma once
 
 #include <functional>
@@ -13,6 +15,9 @@
 
 namespace pgherd::gateway {
 
+// Counted from a moment at which the new primary was not yet promoted.
+inline constexpr Duration kOwnListeners = std::chrono::seconds(4);
+
 struct Reopening {
     Directory& directory;
     const Board& board;
@@ -21,6 +26,7 @@ struct Reopening {
     bool standby_cluster;
     std::vector<api::GatewayPeer> peers;  // that had listeners when the former primary stopped in order
     std::function<bool()> is_current;     // false once the routes have changed again
+    std::function<void()> still_in_recovery = [] {};
 };
 
 // The three steps, in this order. Each gives false if it is not current any more.

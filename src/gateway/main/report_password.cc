@@ -1,6 +1,8 @@
 #include "gateway/main/report_password.h"
 
-#include "gateway/session/backend.h"
+#include <fmt/format.h>
+
+#include "gateway/session/session.h"
 
 namespace pgherd::gateway {
 namespace {
@@ -19,11 +21,14 @@ Async<std::string> derive_report_password(Settings settings, Server server) {
     Outcome<Backend> backend =
         co_await Backend::open(waker, std::move(server), {startup, credentials, settings.server_tls});
     if (backend) backend->terminate();
-    // The salt comes before the server checks the database and the limits of connections.
+    // The salt comes before the server checks its limits of connections.
+    if (!backend && backend.error().sqlstate != errcode::kTooManyConnections)
+        co_return fail(
+            is_transient(backend.error()) ? ErrorCode::unavailable : ErrorCode::denied,
+            fmt::format(R"(cannot log in to database "{}": {})", startup.database, backend.error().message));
     const std::optional<ScramKeys> keys = credentials.password->latest_keys();
-    if (!keys || (!backend && backend.error().sqlstate == errcode::kInvalidPassword))
-        co_return fail(backend ? "the server did not ask for a password with scram-sha-256"
-                               : backend.error().message);
+    if (!keys && !backend) co_return fail(ErrorCode::unavailable, backend.error().message);
+    if (!keys) co_return fail(ErrorCode::denied, "the server did not ask for a password with scram-sha-256");
     co_return derived_password(keys->server, api::kGatewayReportPurpose);
 }
 

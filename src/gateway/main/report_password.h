@@ -9,6 +9,7 @@
 
 namespace pgherd::gateway {
 
+// The error is `denied` if trying again will not help.
 Async<std::string> derive_report_password(Settings settings, Server server);
 
 }  // namespace pgherd::gateway

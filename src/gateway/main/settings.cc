@@ -43,6 +43,7 @@ Status add_user(Settings& settings, const std::string& user, const std::string& 
 // Applications choose their gateways' names, so the agents keep those of each user apart.
 Status load_application(Settings& settings) {
     GatewayConfig& config = settings.config;
+    if (!config.ctl.tls.ca_file.empty()) PGHERD_CHECK(read_file(config.ctl.tls.ca_file, "rest_ca_file"));
     if (config.name.empty()) config.name = fmt::format("{}:{}", own_host_name(), config.listen.port);
     config.name = fmt::format("{}/{}", config.user, config.name);
     config.login = config.user;

@@ -70,7 +70,8 @@ void Router::update(const api::ClusterSnapshot& cluster, const GatewayWish& wish
     const api::ClusterMember* successor = leader ? cluster.find(leader->successor) : nullptr;
     if (successor && routes_.preparing) routes_.successor = server_of(*successor);
     // Its readers would have to leave afterwards, and the spare sessions need their connections.
-    if (successor && routes_.standbys.size() > 1) std::erase(routes_.standbys, server_of(*successor));
+    if (successor && !leader->dry_run && routes_.standbys.size() > 1)
+        std::erase(routes_.standbys, server_of(*successor));
     judge_reach(cluster, now, experience.unreachable_since);
 }
 

@@ -48,7 +48,8 @@ Pending<void> Backend::secure(const Login& login) {
     if (answer == "S")
         co_return co_await link_->connect_tls(*login.tls.context->native_handle(),
                                               login.tls.verifies_host ? server_.address.host : "");
-    if (answer == "N" && (!login.tls.required || server_.may_lack_tls)) co_return Outcome<void>();
+    if (answer == "N" && (!login.tls.required || (server_.may_lack_tls && !login.tls.always)))
+        co_return Outcome<void>();
     co_return refuse(errcode::kConnectionFailure,
                      fmt::format("the server at {} does not offer SSL", to_string(server_.address)));
 }

@@ -180,9 +180,15 @@ Pending<Account> Session::look_up(Server server, Instant deadline) {
     waker_->set_deadline(std::min(deadline, after(evicted_ ? Duration() : kServerLoginTime)));
     while (!*answer && !waker_->expired()) co_await waker_->wait();
     attempt_.reset();
-    // The application's password may have been changed since the login.
-    if (*answer && **answer && (**answer)->password) credentials_.password = (**answer)->password;
-    co_return answer->value_or(refuse(errcode::kConnectionFailure, "the server did not respond in time"));
+    Outcome<Account> account =
+        answer->value_or(refuse(errcode::kConnectionFailure, "the server did not respond in time"));
+    if (!account || !credentials_.password) co_return account;
+    // The files of an application's gateway may have changed since the login.
+    if (!account->password)
+        co_return refuse(errcode::kInvalidAuthorizationSpecification,
+                         "the gateway no longer admits this user");
+    credentials_.password = account->password;
+    co_return account;
 }
 
 Pending<Backend> Session::open_backend(Server server) {

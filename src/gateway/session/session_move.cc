@@ -245,7 +245,7 @@ std::optional<Session::End> Session::switch_to(Copy copy) {
     if (!relay_.can_interrupt()) return Obstacle{SessionLoss::server_lost};
     // Only an orderly end shows that the old server has delivered all notifications.
     if (listens && !relay_.ending()) return Obstacle{SessionLoss::server_lost};
-    if (listens && view().open)
+    if (listens && (view().open || boottime_now() > view().listeners_by))
         return Obstacle{SessionLoss::restore_failed, "it may have missed notifications"};
     if (has_backend()) backend_->terminate();
 

@@ -19,7 +19,7 @@ struct ServerTls {
     TlsContext context;  // null = not at all
     bool required = false;
     bool verifies_host = false;
-    bool always = false;  // also to this machine, for a client that has none
+    bool always = false;  // whatever the client uses, and whatever the members say of themselves
     bool operator==(const ServerTls&) const = default;
 };
 
@@ -35,6 +35,7 @@ struct View {
     bool promoted = false;  // the primary is announced a moment before it leaves recovery
     // New and moved sessions may use the primary: those that LISTEN are back, in all gateways.
     bool open = false;
+    Instant listeners_by;  // a listener that is restored later may have missed notifications
     bool closing = false;  // this process is about to exit
 
     bool operator==(const View&) const = default;

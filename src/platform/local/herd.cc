@@ -249,9 +249,10 @@ bool Herd::hopeless() const {
 void Herd::stop() {
     if (std::exchange(stopping_, true)) return;
     event("stopping");
+    // A gateway would serve its sessions for as long as the primary runs.
     std::vector<std::string> standbys;
     for (const std::string& name : members_run_->services().all_running())
-        if (!cluster_.led_by(MemberName(name))) standbys.push_back(name);
+        if (!cluster_.led_by(MemberName(name)) && !name.ends_with("-gateway")) standbys.push_back(name);
     auto change = standbys.empty() ? Result<supervise::ChangeId>(fail("no members to stop"))
                                    : members_run_->requests().stop(standbys);
     if (!change) return stop_the_rest();

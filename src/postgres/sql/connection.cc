@@ -159,7 +159,8 @@ bool refused_as_full(const Error& error) {
 }
 
 bool refused_by_running_server(const Error& error) {
-    return error.code == ErrorCode::denied || refused_by_hba(error) || refused_as_full(error);
+    return error.code == ErrorCode::denied || refused_by_hba(error) || refused_as_full(error) ||
+           error.sqlstate == kInsufficientPrivilege || error.sqlstate == kInvalidCatalogName;
 }
 
 Connection::~Connection() {

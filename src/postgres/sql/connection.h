@@ -51,8 +51,8 @@ bool refused_by_hba(const Error& error);
 bool refused_for_now(const Error& error);
 // Whether it was refused because all connections of its kind are in use.
 bool refused_as_full(const Error& error);
-// Whether it was refused by a server that serves others: it has no connection left, or does not know the user
-// or the password. One that starts or stops refuses everybody.
+// Whether it was refused by a server that serves others: it has no connection left, or does not accept the
+// user, the password or the database. One that starts or stops refuses everybody.
 bool refused_by_running_server(const Error& error);
 
 class Connection {

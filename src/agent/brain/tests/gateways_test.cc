@@ -102,7 +102,7 @@ TEST_F(GatewaysTest, OfAnApplicationNeitherCrowdOutOthersNorFailTheStatusNorGetC
     report("g1", false);
     EXPECT_EQ(gateways_.troubles(), "");
     EXPECT_TRUE(gateways_.warnings().contains("gateway app/0 cannot serve clients"));
-    const std::vector<api::GatewayPeer> peers = gateways_.peers_of("g1");
+    const std::vector<api::GatewayPeer> peers = gateways_.peers_of("g1", memory_);
     ASSERT_EQ(peers.size(), 1);
     EXPECT_EQ(peers.front().port, 0);
 }
@@ -119,11 +119,13 @@ TEST_F(GatewaysTest, HaveNoPasswordForAUserWhoMayNotLogIn) {
 }
 
 TEST_F(GatewaysTest, AreNotWaitedForAgainIfTheyWereSilentDuringThePreparation) {
-    ASSERT_TRUE(gateways_.take({.name = "dead", .prepared = false}, "10.0.0.9", now_, memory_));
+    ASSERT_TRUE(gateways_.take({.name = "dead", .port = 7432, .prepared = false}, "10.0.0.9", now_, memory_));
     begin_wait();
     EXPECT_EQ(patience(), 4s);
+    EXPECT_EQ(gateways_.peers_of("g1", memory_).size(), 1);
     memory_.preparation = {now_, now_};
     EXPECT_EQ(patience(), 0s);
+    EXPECT_TRUE(gateways_.peers_of("g1", memory_).empty());
 }
 
 TEST_F(GatewaysTest, AreReadyForOneStopOnly) {

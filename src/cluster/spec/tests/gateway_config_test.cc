@@ -20,6 +20,7 @@ TEST(GatewayConfig, OfAnApplicationHasNoOtherCredentials) {
     };
     EXPECT_EQ(read("user: shop\nother_users: {reports: /r}").value().other_users.at("reports"), "/r");
     EXPECT_TRUE(read("other_users: {reports: /r}").error().message.contains("requires user"));
+    EXPECT_TRUE(read("user: shop\nname: team/web").error().message.contains("no slash"));
     EXPECT_TRUE(read("user: shop\nrest_username: admin").error().message.contains("together with user"));
 }
 

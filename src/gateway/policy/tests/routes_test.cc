@@ -88,7 +88,9 @@ TEST_F(RoutesTest, WritersPrepareForTheSuccessorAndReadersLeaveIt) {
     EXPECT_EQ(at(0s).order_for(Port::primary, "a", kWritable), Order::prepare);
     EXPECT_EQ(at(0s).successor.value().member, "b");
     EXPECT_EQ(at(0s).order_for(Port::readers, "b", kReadOnly), Order::rebalance);
-    cluster.members[0].preparing = false;
+    cluster.members[0].dry_run = true;
+    EXPECT_EQ(at(0s).order_for(Port::readers, "b", kReadOnly), Order::stay);
+    cluster.members[0].preparing = cluster.members[0].dry_run = false;
     cluster.handing_over = "a";
     EXPECT_EQ(at(1s).order_for(Port::primary, "a", kWritable), Order::leave);
     router.update(cluster, wish, Instant() + 2s, {Instant::max(), {.slow = 1}});
