@@ -10,6 +10,7 @@ import ssl
 import subprocess
 import urllib.error
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -23,7 +24,8 @@ PORT = 17432
 
 @pytest.fixture(scope="module")
 def herd():
-    with cluster(members=2, users={"other": {}, "limited": {"connections": 1, "reads": ["app"]}}, tls={"required": True}, gateway={"linger": "1min"}) as herd:
+    users = {"other": {}, "limited": {"connections": 1, "reads": ["app"]}}
+    with cluster(members=2, users=users, tls={"required": True}, gateway={"linger": "1min"}) as herd:
         herd.sql(f"create role by_sql login password '{PASSWORD}'")
         yield herd
 
@@ -94,7 +96,7 @@ def test_its_key_is_good_only_for_its_own_reports(herd):
         assert ask("POST", path, "app", {}) == 401, path
 
 
-@pytest.mark.parametrize(("keys", "error"), [({"user": "by_sql"}, 'user "by_sql" must have the same password in the cluster spec'),
+@pytest.mark.parametrize(("keys", "error"), [({"user": "by_sql"}, 'password of user "by_sql" must be set by the cluster spec'),
                                              ({"user": "nobody"}, "password authentication failed"),
                                              ({"database": "missing"}, 'database "missing" does not exist'),
                                              ({"rest_ca_file": "/missing"}, "/missing")])
@@ -134,6 +136,25 @@ def test_without_its_own_session_it_still_waits_for_the_listeners_of_others(herd
         for listener in listeners:
             listener.run("select")
             assert [payload for _, payload, _ in listener.notifications] == sent
+
+
+def test_a_listener_is_ended_if_its_gateway_was_stalled_until_the_others_went_on(herd, tmp_path):
+    herd.wait_for_voters()
+    with gateway(herd, tmp_path) as process, session() as listener, herd.session() as sender, ThreadPoolExecutor() as threads:
+        backend = int(listener.value("listen jobs; select pg_backend_pid()"))
+        wait_known(herd)
+        switchover = threads.submit(herd.ctl, "switchover", "--force")
+        wait_for("the old primary to stop", lambda: not processes.alive(backend), every=0.001)
+        process.send_signal(signal.SIGSTOP)
+        switchover.result()
+        sender.run("notify jobs")
+        process.send_signal(signal.SIGCONT)
+        try:
+            listener.run("select")
+        except wire.ServerError as error:
+            assert "missed notifications" in str(error)
+        else:  # it was back before the signal came
+            assert listener.notifications
 
 
 def test_a_stopping_gateway_refuses_connections_and_still_moves_its_sessions(herd):

@@ -12,7 +12,9 @@ namespace {
 
 constexpr Duration kOutOfDescriptors = std::chrono::milliseconds(100);
 constexpr Duration kGoodbye = std::chrono::seconds(1);
-constexpr Duration kLongestPause = std::chrono::seconds(3);  // of a usual switchover
+constexpr Duration kLongestPause = std::chrono::seconds(3);      // of a usual switchover
+constexpr Duration kHeadStart = std::chrono::milliseconds(500);  // of waiting requests over idle sessions
+constexpr Duration kStall = std::chrono::milliseconds(500);
 constexpr Duration kBetweenProbes = std::chrono::milliseconds(500);
 constexpr int kMostThreadsByDefault = 8;
 
@@ -96,9 +98,11 @@ void Gateway::update_routes() {
     if (before.leader && routes.stopping.contains(before.leader->member)) stopped_in_order_ = true;
     const std::optional<Server> primary = routes.has_primary() ? routes.leader : std::nullopt;
     if (primary != primary_) {
+        if (primary_) unpromoted_ = boottime_now();
         primary_ = primary;
+        watch_for_stall();
         primary_since_ = boottime_now();
-        view_.promoted = view_.open = false;
+        view_.promoted = view_.open = view_.settled = false;
         ++epoch_;
         census_changed_.notify();
         if (primary) tasks_.spawn(reopen(epoch_));
@@ -112,6 +116,17 @@ void Gateway::update_routes() {
     routes_timer_.reset();
     if (router_.next_update() != Instant::max())
         routes_timer_ = loop_.clock().call_at(router_.next_update(), [this] { update_routes(); });
+}
+
+// If this process is not run for a while, a promotion may be much older than the news of it.
+void Gateway::watch_for_stall() {
+    if (primary_) return stall_timer_.reset();
+    const Instant due = after(kStall / 2);
+    stall_timer_ = loop_.clock().call_at(due, [this, due] {
+        const Timer fired = std::move(stall_timer_);
+        if (boottime_now() < due + kStall) unpromoted_ = boottime_now();
+        watch_for_stall();
+    });
 }
 
 asio::awaitable<void> Gateway::probe(Server leader) {
@@ -149,11 +164,11 @@ asio::awaitable<void> Gateway::reopen(std::uint64_t epoch) {
                         {},         is_current};
     if (stopped_in_order_)
         std::ranges::copy_if(peers_, std::back_inserter(reopening.peers), &api::GatewayPeer::listens);
-    Instant unpromoted = primary_since_;
-    reopening.still_in_recovery = [&unpromoted] { unpromoted = boottime_now(); };
+    reopening.still_in_recovery = [this] { unpromoted_ = boottime_now(); };
+    reopening.is_for_application = settings_.is_for_application();
     if (!co_await wait_until_promoted(reopening)) co_return;
     if (report_password_.empty()) tasks_.spawn(renew_report_password());
-    view_.listeners_by = is_known_ ? unpromoted + kOwnListeners : Instant::min();
+    view_.listeners_by = is_known_ ? unpromoted_ + kOwnListeners : Instant::min();
     view_.promoted = true;
     publish();
     if (!co_await wait_until_open(reopening)) co_return;
@@ -161,6 +176,10 @@ asio::awaitable<void> Gateway::reopen(std::uint64_t epoch) {
     view_.open = true;
     publish();
     const std::string from = std::exchange(former_primary_, primary_->member), at = to_iso(wall_now());
+    if (board_.census().parked > 0) co_await pause_for(kHeadStart);
+    if (!is_current()) co_return;
+    view_.settled = true;
+    publish();
     if (!co_await wait_until_moved(std::move(reopening))) co_return;
     const api::SessionCounts sessions = board_.take_recent_moves();
     if (!from.empty() && (from != primary_->member || sessions != api::SessionCounts{}))

@@ -31,6 +31,7 @@ class Gateway {
     void read_configuration();
     Router::Experience experience() const;
     void update_routes();
+    void watch_for_stall();
     void publish();
     void reach_changed();
     asio::awaitable<void> probe_until_reached();
@@ -71,6 +72,7 @@ class Gateway {
     std::uint64_t epoch_ = 0;        // grows whenever the primary comes or goes
     std::optional<Server> primary_;  // of this epoch
     Instant primary_since_;
+    Instant unpromoted_;  // the latest time at which the next primary is known to have served nobody
     bool probing_ = false;
     int awaited_ = 0;                // sessions on the members that are stopping …
     Instant progress_at_;            // … and when their number last changed
@@ -92,7 +94,7 @@ class Gateway {
     std::vector<std::unique_ptr<StreamAcceptor>> acceptors_;
     std::vector<std::unique_ptr<SessionThread>> threads_;
     std::size_t next_thread_ = 0;
-    Timer routes_timer_, busy_timer_, tick_timer_, peers_timer_, exit_timer_;
+    Timer routes_timer_, stall_timer_, busy_timer_, tick_timer_, peers_timer_, exit_timer_;
     Tasks tasks_{loop_.context()};
 };
 

@@ -19,7 +19,7 @@ Error unaccepted(const std::string& user) {
     return fail(
                ErrorCode::denied,
                fmt::format(
-                   R"(the leader does not accept this gateway; user "{}" must have the same password in the cluster spec)",
+                   R"(the leader does not accept this gateway; the password of user "{}" must be set by the cluster spec)",
                    user))
         .error();
 }

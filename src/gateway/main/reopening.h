@@ -26,6 +26,7 @@ struct Reopening {
     bool standby_cluster;
     std::vector<api::GatewayPeer> peers;  // that had listeners when the former primary stopped in order
     std::function<bool()> is_current;     // false once the routes have changed again
+    bool is_for_application = false;
     std::function<void()> still_in_recovery = [] {};
 };
 

@@ -1,5 +1,5 @@
-// Before a switchover, loads the blocks that are in the primary's shared buffers into the successor's, the
-// most used ones first. The steward beside the primary does this, and its agent waits for it.
+// Before a switchover, loads the blocks that are in the primary's shared buffers into the successor's. The
+// steward beside the primary does this, and its agent waits for it.
 //
 // No extension is created. The functions of pg_buffercache and pg_prewarm are declared as temporary ones on
 // the primary, and reach the standby by replication. A failure only leaves the cache cold.
