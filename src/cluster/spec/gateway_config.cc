@@ -13,7 +13,7 @@ namespace pgherd {
 namespace {
 
 constexpr std::uint16_t kGatewayPort = 7432;
-constexpr std::size_t kLongestName = 128;  // of an application's gateway, to which its user's is added
+constexpr std::size_t kLongestGatewayName = 128;  // of an application's gateway, to which its user's is added
 
 // Shows each key whose value is a plain text.
 void each_text(auto& config, const auto& show) {
@@ -51,10 +51,10 @@ void check_gateway_config(const Section& top, const GatewayConfig& config) {
     if (top.has("other_users") && config.user.empty()) top.mistake("other_users", "requires user");
     for (const std::string_view key : {"login", "rest_username", "rest_password_file"})
         if (top.has(key) && !config.user.empty()) top.mistake(key, "cannot be used together with user");
-    if (!config.user.empty() && (config.name.size() > kLongestName || config.name.contains('/') ||
+    if (!config.user.empty() && (config.name.size() > kLongestGatewayName || config.name.contains('/') ||
                                  find_control_character(config.name)))
-        top.mistake("name",
-                    fmt::format("must have at most {} printable characters, and no slash", kLongestName));
+        top.mistake("name", fmt::format("must have at most {} printable characters, and no slash",
+                                        kLongestGatewayName));
     if (top.has("members") && config.members.empty()) top.mistake("members", "must not be empty");
     for (const std::string& url : config.members)
         if (!url.starts_with("http://") && !url.starts_with("https://"))
