@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include "lib/base/files.h"
 #include "postgres/host/server_processes.h"
 #include "postgres/server/recovery_commands.h"
 #include "postgres/server/tests/member.h"
@@ -28,10 +29,20 @@ class HindranceTest : public testing::MembersTest {
         ASSERT_DONE(standby.start_standby(primary.upstream()));
         ASSERT_TRUE(standby.becomes([](const PostgresState& now) { return now.streaming(); }));
     }
-    static bool is_held_by(Member& standby, std::optional<ReplayObstacle> obstacle) {
-        return standby.becomes([&](const PostgresState& now) {
+    static ::testing::AssertionResult is_held_by(Member& standby, std::optional<ReplayObstacle> obstacle) {
+        PostgresState last;
+        const bool is_held = standby.becomes([&](const PostgresState& now) {
+            last = now;
             return now.standby() && now.replay_held == obstacle && (obstacle || now.replayed >= now.received);
         });
+        if (is_held) return ::testing::AssertionSuccess();
+        const AgentConfig& config = standby.config();
+        return ::testing::AssertionFailure() << fmt::format(
+                   "obstacle {}, received {}, replayed {}\n{}",
+                   last.replay_held ? static_cast<int>(*last.replay_held) : -1, to_string(last.received),
+                   to_string(last.replayed),
+                   read_file(fmt::format("{}/postgresql-{}.log", config.log.dir, config.name.text()))
+                       .value_or(""));
     }
     static Status hurry(Member& standby) {
         return standby.act([&](Done<void> done) { standby.postgres().hurry_replay(std::move(done)); });
