@@ -12,8 +12,7 @@ namespace {
 
 constexpr Duration kOutOfDescriptors = std::chrono::milliseconds(100);
 constexpr Duration kGoodbye = std::chrono::seconds(1);
-constexpr Duration kLongestPause = std::chrono::seconds(3);      // of a usual switchover
-constexpr Duration kHeadStart = std::chrono::milliseconds(500);  // of waiting requests over idle sessions
+constexpr Duration kLongestPause = std::chrono::seconds(3);  // of a usual switchover
 constexpr Duration kStall = std::chrono::milliseconds(500);
 constexpr Duration kBetweenProbes = std::chrono::milliseconds(500);
 constexpr int kMostThreadsByDefault = 8;
@@ -102,7 +101,7 @@ void Gateway::update_routes() {
         primary_ = primary;
         watch_for_stall();
         primary_since_ = boottime_now();
-        view_.promoted = view_.open = view_.settled = false;
+        view_.promoted = view_.open = false;
         ++epoch_;
         census_changed_.notify();
         if (primary) tasks_.spawn(reopen(epoch_));
@@ -176,10 +175,6 @@ asio::awaitable<void> Gateway::reopen(std::uint64_t epoch) {
     view_.open = true;
     publish();
     const std::string from = std::exchange(former_primary_, primary_->member), at = to_iso(wall_now());
-    if (board_.census().parked > 0) co_await pause_for(kHeadStart);
-    if (!is_current()) co_return;
-    view_.settled = true;
-    publish();
     if (!co_await wait_until_moved(std::move(reopening))) co_return;
     const api::SessionCounts sessions = board_.take_recent_moves();
     if (!from.empty() && (from != primary_->member || sessions != api::SessionCounts{}))

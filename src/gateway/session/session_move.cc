@@ -125,7 +125,7 @@ bool Session::settle_for_own_server(const Obstacle& failure) {
 bool Session::may_restore(bool is_urgent) {
     if (port_ == Port::readers || order_ == Order::rebalance) return true;
     if (is_urgent) return view().promoted;
-    if (!view().settled) return false;
+    if (!view().open) return false;
     if (!turn_) turn_.emplace(surroundings_.background, waker_);
     if (turn_->due() > boottime_now()) return false;
     turn_->begin();

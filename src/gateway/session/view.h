@@ -35,7 +35,6 @@ struct View {
     bool promoted = false;  // the primary is announced a moment before it leaves recovery
     // New and moved sessions may use the primary: those that LISTEN are back, in all gateways.
     bool open = false;
-    bool settled = false;  // the requests that waited have had their time, and idle sessions may move
     Instant listeners_by;  // a listener that is restored later may have missed notifications
     bool closing = false;  // this process is about to exit
 
