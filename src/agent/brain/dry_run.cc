@@ -6,6 +6,7 @@
 namespace pgherd::agent {
 namespace {
 
+// Ranks as a switchover does, but from the store alone: that also passes over a standby that lags.
 MemberName likely_successor(const ClusterView& view) {
     MemberName best;
     std::tuple<bool, int> best_rank;

@@ -39,7 +39,7 @@ class Gateways {
     };
 
     void configure(const Care& care);
-    // With which an application's gateway authenticates as this user. Empty if the spec has no such login.
+    // The password that this user's gateways send with their reports. Empty if the spec has no such login.
     std::string password_of(const std::string& user) const;
     // `memory` is that of the latest decision. Fails if there are too many gateways.
     Status take(api::GatewayReport report, std::string host, Instant now, const ha::Memory& memory);

@@ -165,10 +165,9 @@ Status Requests::take_gateway_report(api::GatewayReport report, std::string host
     if (!repeated && report.move && report.move->to == state_.config.name.text() && on_move)
         on_move(report.name, *report.move);
     PGHERD_CHECK(gateways.take(std::move(report), std::move(host), clock_.now(), memory));
-    if (memory.poolers_asked ? gateways.patience(memory) != state_.seen.gateway_patience
-                             : (memory.preparation || gateways.dry_run()) &&
-                                   preparation_patience(memory) != state_.seen.preparation_patience)
-        changed_();
+    const bool prepares = !memory.poolers_asked && (memory.preparation || gateways.dry_run());
+    if (prepares && preparation_patience(memory) != state_.seen.preparation_patience) changed_();
+    if (memory.poolers_asked && gateways.patience(memory) != state_.seen.gateway_patience) changed_();
     return {};
 }
 

@@ -116,11 +116,9 @@ void Switchovers::ask(FailoverRequest request, Answer answer) {
 
 // Gives false as long as the request has to wait.
 bool Switchovers::begin(Early& early) {
-    auto refusal = refuse(early.request);
-    if (!refusal) {
-        refusal = lacks_synchronous(early.request);
-        if (refusal && clock_.now() < early.until && synchronous_soon(early.request)) return false;
-    }
+    auto refusal = why_not(early.request);
+    const bool only_lacks_synchronous = refusal && refusal->reason == Reason::not_synchronous;
+    if (only_lacks_synchronous && clock_.now() < early.until && synchronous_soon(early.request)) return false;
     if (refusal)
         early.answer(std::move(*refusal));
     else

@@ -282,8 +282,8 @@ struct Observation {
     Duration pooler_patience{};              // how long they get for it; 0: nobody looks after any
     std::set<MemberName> poolers_that_hold;  // whose have said that they do
     Duration gateway_patience{};             // the same for gateways; 0: all are ready, or there is none
-    Duration
-        preparation_patience{};  // how long a stop waits for them and the steward to prepare; 0: not at all
+    // How long a stop waits for the gateways and the steward to prepare; 0: not at all.
+    Duration preparation_patience{};
 
     // --- what is asked of this member
     Asked asked;

@@ -125,8 +125,8 @@ Duration patience(const ClusterView& view) {
     Duration loop_wait = view.config ? view.config->loop_wait : Duration(std::chrono::seconds(10));
     const GatewayWish gateway =
         view.config ? read_care(view.config->document).value_or(Care()).gateway : GatewayWish();
-    const Duration preparation =
-        std::max<Duration>(gateway.drain + api::kGatewayOvertime, api::kLongestWarmUp);
+    static_assert(api::kLongestWarmUp <= api::kGatewayOvertime);
+    const Duration preparation = gateway.drain + api::kGatewayOvertime;
     return 2 * std::max<Duration>(loop_wait, std::chrono::seconds(10)) + std::chrono::seconds(10) +
            preparation;
 }

@@ -13,7 +13,8 @@ namespace pgherd {
 namespace {
 
 constexpr std::uint16_t kGatewayPort = 7432;
-constexpr std::size_t kLongestGatewayName = 128;  // of an application's gateway, to which its user's is added
+// An application's gateway reports as USER/NAME, which must fit the agents' limit.
+constexpr std::size_t kLongestGatewayName = 128;
 
 // Shows each key whose value is a plain text.
 void each_text(auto& config, const auto& show) {

@@ -12,11 +12,11 @@ namespace pgherd::gateway {
 
 class KnownPassword {
   public:
-    // `verifier`: of this password, with any salt.
+    // The salt of `verifier` need not be the server's.
     KnownPassword(std::string text, std::string verifier)
         : text_(std::move(text)), verifier_(std::move(verifier)) {}
 
-    // Against which clients are checked.
+    // The SCRAM verifier that clients are authenticated against.
     const std::string& verifier() const { return verifier_; }
     // For the salt that a server has. Deriving them takes milliseconds, so the latest are kept.
     std::optional<ScramKeys> keys_for(const std::string& salt, int iterations) const;

@@ -56,7 +56,7 @@ void Gateway::reload() {
     config.standby_listen = running.standby_listen;
     settings_ = std::move(*settings);
     use_credentials();
-    tasks_.spawn(renew_report_password());
+    report_password_.renew();
     if (published_) heard(api::Change::config);
 }
 
@@ -105,7 +105,7 @@ void Gateway::update_routes() {
         ++epoch_;
         census_changed_.notify();
         if (primary) tasks_.spawn(reopen(epoch_));
-        if (report_password_.empty()) tasks_.spawn(renew_report_password());
+        report_password_.obtain_if_missing();
         if (stopping_since_) linger();
     }
     // The session on the next primary is opened while that is still being promoted.
@@ -166,7 +166,7 @@ asio::awaitable<void> Gateway::reopen(std::uint64_t epoch) {
     reopening.still_in_recovery = [this] { unpromoted_ = boottime_now(); };
     reopening.is_for_application = settings_.is_for_application();
     if (!co_await wait_until_promoted(reopening)) co_return;
-    if (report_password_.empty()) tasks_.spawn(renew_report_password());
+    report_password_.obtain_if_missing();
     view_.listeners_by = is_known_ ? unpromoted_ + kOwnListeners : Instant::min();
     view_.promoted = true;
     publish();

@@ -9,6 +9,7 @@
 
 #include "gateway/main/cluster_watch.h"
 #include "gateway/main/directory.h"
+#include "gateway/main/report_password.h"
 #include "gateway/main/reporter.h"
 #include "gateway/session/session_thread.h"
 #include "lib/eventloop/watched_files.h"
@@ -43,7 +44,7 @@ class Gateway {
 
     // --- gateway_reports.cc
     void use_credentials();
-    asio::awaitable<void> renew_report_password(bool was_refused = false);
+    void password_derived(const std::string& member, const Status& outcome);
     void report_failed(const std::string& leader, const Error& error);
     void census_changed();
     void report();
@@ -84,10 +85,9 @@ class Gateway {
     std::set<std::string> informed_;  // members that have had sessions lately, and so get reports
     bool is_known_ = false;           // the leader has accepted the latest report
     std::string report_trouble_;
-    // Of an application's gateway:
-    std::string report_password_;
-    bool renews_password_ = false;
-    bool was_accepted_ = false;  // by a leader
+    bool was_accepted_ = false;  // some leader has accepted a report
+    ReportPassword report_password_{loop_, settings_, primary_,
+                                    std::bind_front(&Gateway::password_derived, this)};
     Instant troubled_since_ = Instant::max();
     std::optional<Instant> stopping_since_;
 

@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include "gateway/main/gateway.h"
-#include "gateway/main/report_password.h"
 #include "gateway/session/backend.h"
 #include "lib/base/text.h"
 #include "lib/eventloop/resolve.h"
@@ -15,33 +14,19 @@ constexpr Duration kNoProgress = std::chrono::seconds(1);
 constexpr Duration kWhileBusy = std::chrono::milliseconds(200);
 constexpr Duration kTroubleCounts = std::chrono::seconds(10);
 
-Error unaccepted(const std::string& user) {
-    return fail(
-               ErrorCode::denied,
-               fmt::format(
-                   R"(the leader does not accept this gateway; the password of user "{}" must be set by the cluster spec)",
-                   user))
-        .error();
-}
-
 }  // namespace
 
 void Gateway::use_credentials() {
     CtlConfig ctl = settings_.config.ctl;
-    if (!report_password_.empty()) ctl.username = settings_.config.user, ctl.password = report_password_;
+    if (const std::string& password = report_password_.text(); !password.empty()) {
+        ctl.username = settings_.config.user;
+        ctl.password = password;
+    }
     watch_.configure(ctl, settings_.config.members);
 }
 
-asio::awaitable<void> Gateway::renew_report_password(bool was_refused) {
-    if (!settings_.is_for_application() || !primary_ || std::exchange(renews_password_, true)) co_return;
-    const std::string member = primary_->member;
-    const Result<std::string> password = co_await derive_report_password(settings_, *primary_);
-    renews_password_ = false;
-    if (!password) co_return report_failed(member, password.error());
-    if (std::exchange(report_password_, *password) == *password) {
-        if (was_refused) report_failed(member, unaccepted(settings_.config.user));
-        co_return;
-    }
+void Gateway::password_derived(const std::string& member, const Status& outcome) {
+    if (!outcome) return report_failed(member, outcome.error());
     use_credentials();
     reporter_.repeat();
     report();
@@ -117,7 +102,7 @@ void Gateway::report() {
             report();
         });
     const bool finished = stopping_since_ && census.clients == 0 && (census.logins == 0 || view_.closing);
-    const bool is_silent = finished || (settings_.is_for_application() && report_password_.empty());
+    const bool is_silent = finished || report_password_.is_missing();
     Reporter::Reports reports;
     for (const api::ClusterMember& member : watch_.cluster().members) {
         if (is_silent || member.api_url.empty() || !(member.leads() || informed_.contains(member.name)))
@@ -143,7 +128,7 @@ void Gateway::answered(const std::string& api_url, Result<api::GatewayAnswer> an
     const bool is_denied = !answer && answer.error().code == ErrorCode::denied;
     // The agent of a leader that stops may exit before the next one leads.
     if (counts && (answer || is_denied || view_.open)) is_known_ = answer.has_value();
-    if (is_denied && settings_.is_for_application()) return tasks_.spawn(renew_report_password(true));
+    if (is_denied && settings_.is_for_application()) return report_password_.renew_after_refusal();
     if (!answer) return report_failed(leader->name, answer.error());
     report_trouble_.clear();
     was_accepted_ = true;
@@ -168,7 +153,7 @@ void Gateway::tick() {
     // It also finds out that it is cut off before a client does.
     if (primary_ && (troubled_since_ != Instant::max() || !is_loopback(primary_->address.host)))
         tasks_.spawn(probe(*primary_));
-    if (report_password_.empty()) tasks_.spawn(renew_report_password());
+    report_password_.obtain_if_missing();
     informed_.clear();
     reporter_.repeat();
     report();

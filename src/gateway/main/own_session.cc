@@ -85,7 +85,7 @@ Async<void> OwnSession::open() {
             {"port", std::to_string(server_.address.port)},
             {"user", login.role},
             {"password", login.password},
-            {"dbname", config.database.empty() ? "postgres" : config.database},
+            {"dbname", config.database},
             {"application_name", application_name(config.name, false)},
             {"sslmode", may_lack_tls ? "prefer" : config.sslmode},
             {"sslrootcert", may_lack_tls ? "" : config.sslrootcert},

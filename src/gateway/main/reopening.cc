@@ -27,9 +27,10 @@ asio::awaitable<bool> reach_primary(const Reopening& reopening) {
     for (Duration pause = 10ms; reopening.is_current(); pause = std::min<Duration>(2 * pause, 500ms)) {
         const Status reached = co_await reopening.directory.probe(reopening.primary);
         if (reached || sql::refused_as_full(reached.error())) co_return true;
-        // An application's new password may be on its way, but nobody is about to grant its user anything.
-        const bool may_pass = !reopening.is_for_application || reached.error().code == ErrorCode::denied;
-        if (!is_outage(reached.error()) && (!may_pass || boottime_now() >= patience)) co_return true;
+        // A steward may be about to create the poolers' role. For an application's gateway, only a wrong
+        // password is worth waiting out, as its file may be about to be replaced.
+        const bool is_temporary = !reopening.is_for_application || reached.error().code == ErrorCode::denied;
+        if (!is_outage(reached.error()) && (!is_temporary || boottime_now() >= patience)) co_return true;
         co_await pause_for(pause);
     }
     co_return false;

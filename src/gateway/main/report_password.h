@@ -1,7 +1,9 @@
-// How an application's gateway gets its password for the REST API (api::kGatewayReportPurpose). It depends on
-// the salt of the user's password, which only a login to PostgreSQL reveals.
+// The password with which an application's gateway reports to the agents (api::kGatewayReportPurpose). It
+// depends on the salt of the user's password, which only a login to the primary reveals.
 #pragma once
 
+#include <functional>
+#include <optional>
 #include <string>
 
 #include "gateway/main/settings.h"
@@ -9,7 +11,35 @@
 
 namespace pgherd::gateway {
 
-// The error is `denied` if trying again will not help.
-Async<std::string> derive_report_password(Settings settings, Server server);
+class ReportPassword {
+  public:
+    // Called when the password has changed, or could not be derived. The error is `denied` if trying again
+    // will not help.
+    using Listener = std::function<void(const std::string& member, const Status& outcome)>;
+
+    // `settings` and `primary` outlive it.
+    ReportPassword(EventLoop& loop, const Settings& settings, const std::optional<Server>& primary,
+                   Listener listener)
+        : settings_(settings), primary_(primary), listener_(std::move(listener)), tasks_(loop.context()) {}
+
+    // Empty for any other gateway.
+    const std::string& text() const { return text_; }
+    bool is_missing() const { return settings_.is_for_application() && text_.empty(); }
+
+    void obtain_if_missing();
+    void renew() { tasks_.spawn(derive(false)); }
+    // It is an error if the password turns out to be the same.
+    void renew_after_refusal() { tasks_.spawn(derive(true)); }
+
+  private:
+    asio::awaitable<void> derive(bool was_refused);
+
+    const Settings& settings_;
+    const std::optional<Server>& primary_;
+    Listener listener_;
+    std::string text_;
+    bool is_deriving_ = false;
+    Tasks tasks_;
+};
 
 }  // namespace pgherd::gateway

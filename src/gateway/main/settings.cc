@@ -66,6 +66,7 @@ Result<Settings> load_settings(const std::string& path) {
                       config.sslrootcert};
     if (!config.user.empty()) PGHERD_CHECK(load_application(settings));
     if (config.name.empty()) config.name = own_host_name();
+    if (config.database.empty()) config.database = "postgres";
     PGHERD_TRY(const SecretFile password, read_secret_file(config.password_file, "password file"));
     settings.password = password.secret;
     if (!config.ctl.password_file.empty()) {

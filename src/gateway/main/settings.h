@@ -12,7 +12,7 @@
 namespace pgherd::gateway {
 
 struct Settings {
-    GatewayConfig config;  // with a name, and with the REST API's password
+    GatewayConfig config;  // with a name, a database, and the REST API's password
     std::string password;  // of `config.login`
     // Those of an application's gateway, whose `config.login` is one of them. Empty for any other.
     std::map<std::string, KnownPasswordPtr> users;

@@ -19,7 +19,8 @@ struct ServerTls {
     TlsContext context;  // null = not at all
     bool required = false;
     bool verifies_host = false;
-    bool always = false;  // whatever the client uses, and whatever the members say of themselves
+    // No exception is made for a client without TLS, or for a member that says it has no certificate yet.
+    bool always = false;
     bool operator==(const ServerTls&) const = default;
 };
 

@@ -35,8 +35,8 @@ struct ScramKeys {
     std::string server;
 };
 std::optional<ScramKeys> scram_keys(std::string_view password, std::string_view salt, int iterations);
-inline constexpr std::uint64_t kMostScramIterations =
-    10'000'000;  // takes more than a second; no server stores that
+// Deriving the keys then takes more than a second, so no server uses as many.
+inline constexpr std::uint64_t kMostScramIterations = 10'000'000;
 
 // Both give 32 raw bytes.
 std::string sha256(std::string_view text);
