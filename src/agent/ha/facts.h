@@ -214,9 +214,13 @@ struct SiteFacts {
     bool unconfirmed = false;  // this site has been down, and the other may have taken over meanwhile
     bool unanswered = false;   // … and cannot be asked
     bool ask_due = false;
-    bool closed = false;             // no member may begin to take writes
-    bool lacks_last_record = false;  // of the site that has handed over
-    bool source_serves = false;      // the other site takes writes, and a rewind or a copy can read from it
+    bool closed = false;         // no member may begin to take writes
+    bool source_serves = false;  // the other site takes writes, and a rewind or a copy can read from it
+    // After a switchover, on the new primary site.
+    bool lacks_last_record = false;     // of the site that has handed over
+    bool fetch_stalls = false;          // this member holds the lock, and no WAL has arrived for a while …
+    bool fetch_has_failed = false;      // … or for long
+    bool peer_has_last_record = false;  // and may lead; known only while the fetch stalls
     // A switchover, on the leader of the primary site.
     bool switchover_due = false;
     bool leaves = false;          // the state says so, and this member has led ever since

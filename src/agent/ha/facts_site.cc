@@ -46,10 +46,34 @@ void judge_return(Facts& f) {
                    (!f.another_leads || f.seen.pulse != Pulse::heard);
 }
 
+// For how long this standby has neither received nor replayed any of the WAL that it `expects`.
+Duration time_without_wal(Facts& f, bool expects) {
+    SiteMemory& m = f.memory.site;
+    const PostgresState& pg = f.seen.pg;
+    const Lsn progress{pg.position.value + pg.replayed.value};
+    if (!expects || pg.reads_own_wal || m.stalled_at != progress) {
+        m.stalled_at = progress;
+        m.stalled_since = f.now;
+    }
+    return f.now - m.stalled_since;
+}
+
+// A member that has missed a restore or a failover of the other site is on another history, and cannot fetch
+// the last record. It wins the lock nevertheless if the other members' records have expired.
 void judge_last_record(Facts& f) {
-    const SiteTerm& term = f.site.state->term;
-    f.site.lacks_last_record = !f.site.replica && f.standby && term.last_record &&
-                               term.system_id == f.system_id && f.position <= *term.last_record;
+    SiteFacts& site = f.site;
+    const SiteTerm& term = site.state->term;
+    site.lacks_last_record = !site.replica && f.standby && term.last_record &&
+                             term.system_id == f.system_id && f.position <= *term.last_record;
+    if (!site.lacks_last_record) return;
+    const Duration waited = time_without_wal(f, f.lock_held);
+    site.fetch_stalls = waited >= kLastRecordArrives;
+    site.fetch_has_failed = waited >= kStreamStarves;
+    if (!site.fetch_stalls || !round_is_fresh(f)) return;
+    site.peer_has_last_record = std::ranges::any_of(f.seen.peers.answers, [&](const auto& entry) {
+        const PeerAnswer& answer = entry.second;
+        return is_eligible(answer) && answer.in_recovery && is_ahead(answer.position, *term.last_record);
+    });
 }
 
 void judge_switchover(Facts& f) {
@@ -83,21 +107,16 @@ void judge_switchover(Facts& f) {
 }
 
 bool starves(Facts& f) {
-    SiteMemory& m = f.memory.site;
     const PostgresState& pg = f.seen.pg;
-    const bool idle = f.standby && f.lock_held && f.site.source_serves && !pg.reads_own_wal &&
-                      pg.replay_held != ReplayObstacle::delay && !pg.replay_paused;
-    const Lsn progress{pg.position.value + pg.replayed.value};
-    if (!idle || m.stalled_at != progress) {
-        m.stalled_at = progress;
-        m.stalled_since = f.now;
-        return false;
-    }
+    const bool expects = f.standby && f.lock_held && f.site.source_serves &&
+                         pg.replay_held != ReplayObstacle::delay && !pg.replay_paused;
+    const Duration waited = time_without_wal(f, expects);
+    if (!expects) return false;
     const SiteReport& other = *f.site.other;
     if (f.seen.config.standby_cluster->host.empty())
-        return other.position.timeline > pg.timeline && f.now - m.stalled_since >= kArchiveStarves;
+        return other.position.timeline > pg.timeline && waited >= kArchiveStarves;
     // The primary site has dropped its slot, and made a new one further on.
-    return other.slot > pg.position && f.rejoin.upstream_known && f.now - m.stalled_since >= kStreamStarves;
+    return other.slot > pg.position && f.rejoin.upstream_known && waited >= kStreamStarves;
 }
 
 std::string_view why_copy_again(Facts& f) {

@@ -342,7 +342,7 @@ struct SiteMemory {
     std::optional<Revision> leaving;    // of the configuration in which this member was first seen to leave
     std::optional<Instant> stopped;     // when the primary had written its last record
     std::optional<Instant> not_before;  // a switchover that was given up is tried again then
-    Lsn stalled_at;                     // the standby leader has received nothing beyond this position …
+    Lsn stalled_at;                     // the lock holder has received nothing beyond this position …
     Instant stalled_since;              // … since then
     bool copies = false;                // this standby leader replaces its data by a new copy of the source
     bool operator==(const SiteMemory&) const = default;

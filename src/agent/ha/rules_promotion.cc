@@ -53,6 +53,15 @@ constexpr Rule kPromotion[] = {
          d.needs_operator = true;
      }},
 
+    {"peer-has-the-last-record",
+     "This member lacks the last WAL of the other site and is not receiving it, but another member has it. "
+     "The lock is released.",
+     "Two sites", false, [](const Facts& f) { return f.site.peer_has_last_record; },
+     [](const Facts& f, Decision& d) {
+         stand_back_for({}, d);
+         release_lock(f, d);
+     }},
+
     {"site-fetches-the-last-record",
      "The other site has handed over, but this member lacks its last WAL. It fetches that WAL from there "
      "before it is promoted.",
@@ -61,12 +70,20 @@ constexpr Rule kPromotion[] = {
          keep_lock(f, d);
          if (f.seen.following && !f.backed_off) act(d, Follow{other_site()});
          wake_at(d, f.now + kFlush);
-         if (f.site.other || f.seen.pg.reads_own_wal) return;
+         if (f.site.fetch_stalls) ask_peers_again(f, d);
+         if (f.seen.pg.reads_own_wal || (f.site.other && !f.site.fetch_has_failed)) return;
+         d.needs_operator = true;
+         if (f.site.other)
+             return say(
+                 d,
+                 "This member cannot fetch the last WAL of {0}; PostgreSQL's log has the reason. Start "
+                 "a member that has this WAL, or run pgherd ctl site failover in {0}, which has all "
+                 "data.",
+                 f.site.state->other);
          say(d,
              "This member lacks the last WAL of {0}, which is unreachable. Restore the connection, or run "
              "pgherd ctl site failover to accept the loss.",
              f.site.state->other);
-         d.needs_operator = true;
      }},
 
     {"promotion-failed",
