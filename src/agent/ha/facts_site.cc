@@ -58,6 +58,21 @@ Duration time_without_wal(Facts& f, bool expects) {
     return f.now - m.stalled_since;
 }
 
+// Whether a member that could lead has the WAL record at `position`.
+bool another_member_has(const Facts& f, const WalPosition& position) {
+    // One that was promoted after that record starts only once there is a primary, or no leader at all.
+    const TimelineClaim& claim = f.view.claim;
+    const Member* promoted = claim.member == f.self() ? nullptr : f.view.member(claim.member);
+    if (promoted && claim.timeline > position.timeline && promoted->tags.may_lead() && !promoted->running() &&
+        promoted->role != Role::uninitialized && promoted->state != MemberState::start_failed)
+        return true;
+    return round_is_fresh(f) && std::ranges::any_of(f.seen.peers.answers, [&](const auto& entry) {
+               const auto& [name, answer] = entry;
+               return f.view.member(name) && is_eligible(answer) && answer.in_recovery &&
+                      !answer.replay_held && is_ahead(answer.position, position);
+           });
+}
+
 // A member that has missed a restore or a failover of the other site is on another history, and cannot fetch
 // the last record. It wins the lock nevertheless if the other members' records have expired.
 void judge_last_record(Facts& f) {
@@ -69,11 +84,7 @@ void judge_last_record(Facts& f) {
     const Duration waited = time_without_wal(f, f.lock_held);
     site.fetch_stalls = waited >= kLastRecordArrives;
     site.fetch_has_failed = waited >= kStreamStarves;
-    if (!site.fetch_stalls || !round_is_fresh(f)) return;
-    site.peer_has_last_record = std::ranges::any_of(f.seen.peers.answers, [&](const auto& entry) {
-        const PeerAnswer& answer = entry.second;
-        return is_eligible(answer) && answer.in_recovery && is_ahead(answer.position, *term.last_record);
-    });
+    site.peer_has_last_record = site.fetch_stalls && another_member_has(f, *term.last_record);
 }
 
 void judge_switchover(Facts& f) {

@@ -58,6 +58,8 @@ constexpr Rule kPromotion[] = {
      "The lock is released.",
      "Two sites", false, [](const Facts& f) { return f.site.peer_has_last_record; },
      [](const Facts& f, Decision& d) {
+         const FailoverRequest* wanted = f.request.wanted;
+         if (wanted && wanted->candidate == f.self()) act(d, ClearRequest{wanted->modified});
          stand_back_for({}, d);
          release_lock(f, d);
      }},
@@ -77,8 +79,8 @@ constexpr Rule kPromotion[] = {
              return say(
                  d,
                  "This member cannot fetch the last WAL of {0}; PostgreSQL's log has the reason. Start "
-                 "a member that has this WAL, or run pgherd ctl site failover in {0}, which has all "
-                 "data.",
+                 "a member that has this WAL. If none is left, run pgherd ctl site failover in {0}, "
+                 "which loses any commits that {0} has not received from this site.",
                  f.site.state->other);
          say(d,
              "This member lacks the last WAL of {0}, which is unreachable. Restore the connection, or run "

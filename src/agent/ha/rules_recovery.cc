@@ -9,18 +9,16 @@ bool is_to_archive(const Facts& f) {
     return f.standby_cluster && f.clean && f.memory.was_primary && !f.memory.archived;
 }
 
-bool is_to_rewind(const Facts& f) {
-    return f.standby_cluster && f.memory.rewind == Memory::Rewind::needed && f.seen.self.can_rewind &&
-           (!f.site.state || f.site.source_serves);
-}
-
 // Whether the lock should go to another member, if one is ready. That is so after a failed start. It is also
 // so when all processes of this member have died (`led` is lost then): a standby serves sooner than a crash
 // recovery.
 bool gives_up(const Facts& f) {
     if (is_to_archive(f) || f.restarts_in_failsafe) return false;
-    // A standby leader was stopped on purpose, and its standbys have the same WAL to undo.
-    if (is_to_rewind(f) && f.memory.failed_rewinds == 0) return false;
+    // A standby leader never has `led`. It is also stopped on purpose, for a rewind or a new copy, and its
+    // standbys then need the same.
+    if (f.standby_cluster && !f.former_primary)
+        return f.seen.pg.crashed || f.memory.unfit || f.start_failed || f.start_expired ||
+               f.memory.rewind == Memory::Rewind::failed;
     if (!f.memory.led || f.memory.unfit) return true;
     // It was to hand over because its disk is full, and could not even stop in order.
     if (f.memory.disk_full && f.memory.handing_over_to) return true;
@@ -134,7 +132,11 @@ constexpr Rule kRecovery[] = {
     {"rewind-to-the-remote-primary",
      "This member is the standby leader and has WAL that the remote primary does not have. pg_rewind undoes "
      "those changes.",
-     "Coming back as a standby", false, is_to_rewind,
+     "Coming back as a standby", false,
+     [](const Facts& f) {
+         return f.standby_cluster && f.memory.rewind == Memory::Rewind::needed && f.seen.self.can_rewind &&
+                (!f.site.state || f.site.source_serves);
+     },
      [](const Facts& f, Decision& d) {
          keep_lock(f, d);
          act(d, Rewind{});
