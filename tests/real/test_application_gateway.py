@@ -117,6 +117,25 @@ def test_a_user_who_is_removed_from_the_file_is_not_logged_in_again(herd, tmp_pa
             client.read()
 
 
+def test_it_finds_a_password_file_that_is_written_after_it_was_named(herd, tmp_path):
+    def is_admitted():
+        with contextlib.suppress(wire.ServerError), session("by_sql"):
+            return True
+        return False
+
+    file, later = tmp_path / "gateway.yml", tmp_path / "later"
+    with gateway(herd, tmp_path), session():
+        file.write_text(json.dumps({**json.loads(file.read_text()), "other_users": {"by_sql": str(later)}}))
+        wait_for("the refusal", lambda: f"cannot read password file {later}" in (tmp_path / "log").read_text())
+        later.write_text(PASSWORD)
+        wait_for("the new user's login", is_admitted, 10)
+
+
+def test_other_gateways_can_recognize_a_name_that_is_not_ascii(herd, tmp_path):
+    with gateway(herd, tmp_path, name="büro"), session():
+        assert "pgherd gateway app/b%C3%BCro" in herd.sql("select application_name from pg_stat_activity")
+
+
 def test_without_its_own_session_it_still_waits_for_the_listeners_of_others(herd, tmp_path):
     def notify(ended):
         while not ended.is_set():
@@ -140,7 +159,8 @@ def test_without_its_own_session_it_still_waits_for_the_listeners_of_others(herd
 
 def test_a_listener_is_ended_if_its_gateway_was_stalled_until_the_others_went_on(herd, tmp_path):
     herd.wait_for_voters()
-    with gateway(herd, tmp_path) as process, session() as listener, herd.session() as sender, ThreadPoolExecutor() as threads:
+    with (gateway(herd, tmp_path) as process, session() as listener, herd.session(database="postgres") as sender,
+          ThreadPoolExecutor() as threads):
         backend = int(listener.value("listen jobs; select pg_backend_pid()"))
         wait_known(herd)
         switchover = threads.submit(herd.ctl, "switchover", "--force")
@@ -155,6 +175,46 @@ def test_a_listener_is_ended_if_its_gateway_was_stalled_until_the_others_went_on
             assert "missed notifications" in str(error)
         else:  # it was back before the signal came
             assert listener.notifications
+
+
+@contextlib.contextmanager
+def frozen(pid):
+    processes.send(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        processes.send(pid, signal.SIGCONT)
+
+
+def test_it_leaves_an_agent_that_hangs(tmp_path):
+    def roles():
+        herd.wait_for_voters()
+        return [member for member in sorted(herd.members()) if member != herd.leader()][:2]
+
+    with cluster(members=4, tls={"required": True}) as herd, ThreadPoolExecutor() as threads:
+        # In the pause: the listener is back before the other gateways stop waiting for it.
+        successor, followed = roles()
+        brain = herd.brain(followed)
+        with (gateway(herd, tmp_path, members=[api_of(herd, followed)]), session() as listener,
+              herd.session(successor, database="postgres") as sender):
+            backend = int(listener.value("listen jobs; select pg_backend_pid()"))
+            wait_known(herd)
+            switchover = threads.submit(herd.ctl, "switchover", "--force", "--candidate", successor)
+            wait_for("the old primary to stop", lambda: not processes.alive(backend), every=0.001)
+            with frozen(brain):
+                sender.run("notify jobs")
+                switchover.result()
+            listener.run("select")
+            assert listener.notifications
+
+        # Before the switchover: a login finds the new primary.
+        successor, followed = roles()
+        with gateway(herd, tmp_path, members=[api_of(herd, followed)]), session():
+            wait_known(herd)
+            with frozen(herd.brain(followed)):
+                herd.ctl("switchover", "--force", "--candidate", successor)
+                with session() as client:
+                    assert client.value("select pg_is_in_recovery()") == "f"
 
 
 def test_a_stopping_gateway_refuses_connections_and_still_moves_its_sessions(herd):

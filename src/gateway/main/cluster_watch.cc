@@ -7,6 +7,7 @@ namespace {
 
 constexpr Duration kCalm = std::chrono::seconds(1);  // without news, before it changes agents by choice
 constexpr Duration kWhileStale = std::chrono::seconds(5);
+constexpr Duration kAgentAnswer = std::chrono::milliseconds(1500);
 
 std::uint32_t leading_timeline(const api::ClusterSnapshot& cluster) {
     const api::ClusterMember* leader = cluster.leader();
@@ -39,7 +40,24 @@ void ClusterWatch::configure(const CtlConfig& ctl, const std::vector<std::string
     agents_.follow(agent_urls(false));
 }
 
+void ClusterWatch::check_agent() {
+    if (!agents_.events().connected() || std::exchange(is_checking_, true)) return;
+    const std::string url = agents_.events().url();
+    const Instant began = boottime_now();
+    agents_.call("GET", url, "liveness", {}, began + kAgentAnswer,
+                 [this, url, began, heard = events_heard_](const Result<HttpClientResponse>& answer) {
+                     is_checking_ = false;
+                     EventReader& events = agents_.events();
+                     if (!events.connected() || events.url() != url) return;
+                     if (!answer) return events.leave();
+                     // The answer can overtake a backlog of events, for example after this process has
+                     // stalled.
+                     if (events_heard_ == heard && !heard_.stale) confirmed_at_ = began;
+                 });
+}
+
 void ClusterWatch::heard(const ServerEvent& event) {
+    ++events_heard_;
     const api::Change change = api::apply_event(heard_, event.type, event.data);
     if (weight(change) <= weight(change_)) return;
     if (std::exchange(change_, change) == api::Change::none) loop_.clock().post([this] { settle(); });

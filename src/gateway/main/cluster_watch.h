@@ -1,8 +1,8 @@
 // Follows the events of one agent at a time, so that they come in order.
 //
 // It prefers a standby's agent: if the primary's host is lost, its own agent would say nothing. It leaves an
-// agent that has lost the store, or whose picture is older than the one it has, unless all others are no
-// better.
+// agent that hangs. It also leaves one that has lost the store, or whose picture is older than the one it
+// has, unless all others are no better.
 #pragma once
 
 #include <functional>
@@ -24,6 +24,12 @@ class ClusterWatch {
     const api::ClusterSnapshot& cluster() const { return cluster_; }
     MemberClient& agents() { return agents_; }
 
+    // The connection to a hung agent stays open, so silence proves nothing. This leaves the agent unless it
+    // answers a request.
+    void check_agent();
+    // When the latest check that succeeded began. cluster() has all that the agent knew by then.
+    Instant confirmed_at() const { return confirmed_at_; }
+
   private:
     void heard(const ServerEvent& event);
     void settle();
@@ -39,6 +45,9 @@ class ClusterWatch {
     api::ClusterSnapshot cluster_;  // as it was last believed
     api::Change change_ = api::Change::none;
     std::size_t agents_left_ = 0;  // in a row, for a picture that was not believed
+    std::uint64_t events_heard_ = 0;
+    bool is_checking_ = false;
+    Instant confirmed_at_;
     Timer calm_;
 };
 

@@ -13,7 +13,7 @@ namespace {
 constexpr Duration kOutOfDescriptors = std::chrono::milliseconds(100);
 constexpr Duration kGoodbye = std::chrono::seconds(1);
 constexpr Duration kLongestPause = std::chrono::seconds(3);  // of a usual switchover
-constexpr Duration kStall = std::chrono::milliseconds(500);
+constexpr Duration kReloadAgain = std::chrono::seconds(2);
 constexpr Duration kBetweenProbes = std::chrono::milliseconds(500);
 constexpr int kMostThreadsByDefault = 8;
 
@@ -39,9 +39,9 @@ Status Gateway::run() {
 
 void Gateway::reload() {
     Result<Settings> settings = load_settings(path_);
-    if (!settings)
-        return log_.error("reload-refused",
-                          "keeping the previous configuration: " + settings.error().message);
+    if (!settings) return refuse_reload(settings.error().message);
+    reload_refusal_.clear();
+    reload_timer_.reset();
     if (files_.watch(settings->files)) return reload();
     GatewayConfig& config = settings->config;
     const GatewayConfig& running = settings_.config;
@@ -58,6 +58,16 @@ void Gateway::reload() {
     use_credentials();
     report_password_.renew();
     if (published_) heard(api::Change::config);
+}
+
+// The mistake may be in a file that is newly named, and therefore not watched yet.
+void Gateway::refuse_reload(const std::string& why) {
+    if (std::exchange(reload_refusal_, why) != why)
+        log_.error("reload-refused", "keeping the previous configuration: " + why);
+    reload_timer_ = loop_.clock().call_at(after(kReloadAgain), [this] {
+        const Timer fired = std::move(reload_timer_);
+        reload();
+    });
 }
 
 void Gateway::heard(api::Change change) {
@@ -96,10 +106,12 @@ void Gateway::update_routes() {
     const Routes& routes = view_.routes;
     if (before.leader && routes.stopping.contains(before.leader->member)) stopped_in_order_ = true;
     const std::optional<Server> primary = routes.has_primary() ? routes.leader : std::nullopt;
+    // News can be late, so its arrival does not show when a promotion was. But listeners are read back from
+    // the running primary, and only after the first news of its stop.
+    if (view_.open && !before.preparing) unpromoted_ = boottime_now();
     if (primary != primary_) {
-        if (primary_) unpromoted_ = boottime_now();
+        unpromoted_ = std::max(unpromoted_, watch_.confirmed_at());
         primary_ = primary;
-        watch_for_stall();
         primary_since_ = boottime_now();
         view_.promoted = view_.open = false;
         ++epoch_;
@@ -112,19 +124,20 @@ void Gateway::update_routes() {
     if (routes.leader && routes.leader != before.leader && !primary) tasks_.spawn(probe(*routes.leader));
     publish();
     report();
+    keep_checking_agent();
     routes_timer_.reset();
     if (router_.next_update() != Instant::max())
         routes_timer_ = loop_.clock().call_at(router_.next_update(), [this] { update_routes(); });
 }
 
-// If this process is not run for a while, a promotion may be much older than the news of it.
-void Gateway::watch_for_stall() {
-    if (primary_) return stall_timer_.reset();
-    const Instant due = after(kStall / 2);
-    stall_timer_ = loop_.clock().call_at(due, [this, due] {
-        const Timer fired = std::move(stall_timer_);
-        if (boottime_now() < due + kStall) unpromoted_ = boottime_now();
-        watch_for_stall();
+// Clients may be waiting only because the news does not arrive.
+void Gateway::keep_checking_agent() {
+    const auto expects_news = [this] { return view_.routes.preparing || board_.census().waiting > 0; };
+    if (check_timer_ || !expects_news()) return;
+    check_timer_ = loop_.clock().call_at(after(kBetweenProbes), [this, expects_news] {
+        const Timer fired = std::move(check_timer_);
+        if (expects_news()) watch_.check_agent();
+        keep_checking_agent();
     });
 }
 

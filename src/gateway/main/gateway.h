@@ -28,11 +28,12 @@ class Gateway {
     void shut_down();
 
   private:
+    void refuse_reload(const std::string& why);
     void heard(api::Change change);
     void read_configuration();
     Router::Experience experience() const;
     void update_routes();
-    void watch_for_stall();
+    void keep_checking_agent();
     void publish();
     void reach_changed();
     asio::awaitable<void> probe_until_reached();
@@ -57,6 +58,7 @@ class Gateway {
     Log& log_;
     Settings settings_;
     std::string path_;
+    std::string reload_refusal_;
     Status outcome_;
     WatchedFiles files_{loop_, [this] { reload(); }};
     ClusterWatch watch_{loop_, settings_.config.ctl, [this](api::Change change) { heard(change); }};
@@ -94,7 +96,7 @@ class Gateway {
     std::vector<std::unique_ptr<StreamAcceptor>> acceptors_;
     std::vector<std::unique_ptr<SessionThread>> threads_;
     std::size_t next_thread_ = 0;
-    Timer routes_timer_, stall_timer_, busy_timer_, tick_timer_, peers_timer_, exit_timer_;
+    Timer reload_timer_, routes_timer_, check_timer_, busy_timer_, tick_timer_, peers_timer_, exit_timer_;
     Tasks tasks_{loop_.context()};
 };
 

@@ -48,6 +48,7 @@ void Gateway::census_changed() {
     loop_.post([this] {
         census_is_new_ = false;
         census_changed_.notify();
+        keep_checking_agent();
         if (board_.take_new_peer() && !peers_timer_)
             peers_timer_ = loop_.clock().call_at(after(kAskForPeers), [this] {
                 reporter_.repeat();
@@ -153,6 +154,7 @@ void Gateway::tick() {
     // It also finds out that it is cut off before a client does.
     if (primary_ && (troubled_since_ != Instant::max() || !is_loopback(primary_->address.host)))
         tasks_.spawn(probe(*primary_));
+    watch_.check_agent();
     report_password_.obtain_if_missing();
     informed_.clear();
     reporter_.repeat();

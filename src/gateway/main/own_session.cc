@@ -21,9 +21,12 @@ bool is_outage(const Error& error) {
 
 std::string OwnSession::application_name(const std::string& gateway, bool ready) {
     const std::string prefix = ready ? "pgherd gateway " : "pgherd gateway (starting) ";
+    // PostgreSQL would rewrite non-ASCII bytes, in a way that depends on its version.
+    std::string name;
+    for (const unsigned char byte : gateway)
+        name += byte < 0x80 ? std::string(1, static_cast<char>(byte)) : fmt::format("%{:02X}", byte);
     const std::size_t room = kLongestApplicationName - prefix.size();
-    return prefix +
-           gateway.substr(gateway.size() - std::min(room, gateway.size()));  // pods differ at the end
+    return prefix + name.substr(name.size() - std::min(room, name.size()));  // pods differ at the end
 }
 
 Async<void> OwnSession::show_ready() {
