@@ -6,7 +6,7 @@
 namespace pgherd::agent {
 namespace {
 
-// Ranks as a switchover does, but from the store alone: that also passes over a standby that lags.
+// The ranking of a switchover, except that no member is asked: one that lags is not passed over.
 MemberName likely_successor(const ClusterView& view) {
     MemberName best;
     std::tuple<bool, int> best_rank;

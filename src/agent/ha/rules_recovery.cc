@@ -15,8 +15,8 @@ bool is_to_archive(const Facts& f) {
 bool gives_up(const Facts& f) {
     if (is_to_archive(f) || f.restarts_in_failsafe) return false;
     // A standby leader never has `led`. It is also stopped on purpose, for a rewind or a new copy, and its
-    // standbys then need the same.
-    if (f.standby_cluster && !f.former_primary)
+    // standbys then need the same. A new copy has its source's control file.
+    if (f.standby_cluster && (!f.former_primary || f.seen.pg.standby_configured))
         return f.seen.pg.crashed || f.memory.unfit || f.start_failed || f.start_expired ||
                f.memory.rewind == Memory::Rewind::failed;
     if (!f.memory.led || f.memory.unfit) return true;

@@ -50,8 +50,7 @@ void ClusterWatch::check_agent() {
                      EventReader& events = agents_.events();
                      if (!events.connected() || events.url() != url) return;
                      if (!answer) return events.leave();
-                     // The answer can overtake a backlog of events, for example after this process has
-                     // stalled.
+                     // The answer can overtake the events that have piled up while this process stalled.
                      if (events_heard_ == heard && !heard_.stale) confirmed_at_ = began;
                  });
 }

@@ -73,9 +73,10 @@ asio::awaitable<bool> wait_until_promoted(Reopening reopening) {
     const std::shared_ptr<OwnSession> session = reopening.directory.session_on(reopening.primary);
     const Instant patience = after(kPromotion);
     while (reopening.is_current() && !reopening.standby_cluster && boottime_now() < patience) {
+        const Instant asked = boottime_now();
         const auto recovers = co_await session->query("SELECT WHERE pg_is_in_recovery()");
         if (!recovers || recovers->rows.empty()) break;
-        if (reopening.is_current()) reopening.still_in_recovery();
+        if (reopening.is_current()) reopening.still_in_recovery(asked);
         co_await pause_for(kLookAgain);
     }
     co_return reopening.is_current();

@@ -27,7 +27,7 @@ struct Reopening {
     std::vector<api::GatewayPeer> peers;  // that had listeners when the former primary stopped in order
     std::function<bool()> is_current;     // false once the routes have changed again
     bool is_for_application = false;
-    std::function<void()> still_in_recovery = [] {};
+    std::function<void(Instant asked)> still_in_recovery = [](Instant) {};
 };
 
 // The three steps, in this order. Each gives false if it is not current any more.

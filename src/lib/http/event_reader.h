@@ -33,7 +33,7 @@ class EventReader {
     void follow(std::vector<std::string> urls, HttpHeaders headers);
     // Events come as soon as there are any.
     bool connected() const { return connected_; }
-    // Of the server that it follows, or will ask next.
+    // The server that it follows, or will ask next.
     const std::string& url() const { return url_; }
     // Goes to the next server: this one has said that it does not know how things are.
     void leave();
