@@ -8,6 +8,7 @@ import pathlib
 import signal
 import ssl
 import subprocess
+import time
 import urllib.error
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
@@ -215,6 +216,18 @@ def test_it_leaves_an_agent_that_hangs(tmp_path):
                 herd.ctl("switchover", "--force", "--candidate", successor)
                 with session() as client:
                     assert client.value("select pg_is_in_recovery()") == "f"
+
+
+def test_a_listener_outlasts_the_absence_of_the_only_agent():
+    with cluster(members=1) as herd, herd.session() as listener:
+        listener.run("listen jobs")
+        guard = herd.agent_processes("member-1")[0]
+        with frozen(processes.parent(guard)):
+            processes.send(guard, signal.SIGTERM)
+            wait_for("the agent's exit", lambda: not processes.alive(guard))
+            time.sleep(5)  # longer than a listener may take after a promotion
+        listener.run("notify jobs")
+        assert listener.notifications
 
 
 def test_a_stopping_gateway_refuses_connections_and_still_moves_its_sessions(herd):

@@ -17,7 +17,7 @@ bool gives_up(const Facts& f) {
     // A standby leader never has `led`. It is also stopped on purpose, for a rewind or a new copy, and its
     // standbys then need the same. A new copy has its source's control file.
     if (f.standby_cluster && (!f.former_primary || f.seen.pg.standby_configured))
-        return f.seen.pg.crashed || f.memory.unfit || f.start_failed || f.start_expired ||
+        return f.seen.pg.crashed || f.memory.unfit || f.start_failed ||
                f.memory.rewind == Memory::Rewind::failed;
     if (!f.memory.led || f.memory.unfit) return true;
     // It was to hand over because its disk is full, and could not even stop in order.

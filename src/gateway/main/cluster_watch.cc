@@ -7,7 +7,7 @@ namespace {
 
 constexpr Duration kCalm = std::chrono::seconds(1);  // without news, before it changes agents by choice
 constexpr Duration kWhileStale = std::chrono::seconds(5);
-constexpr Duration kAgentAnswer = std::chrono::milliseconds(1500);
+constexpr Duration kAgentAnswer = std::chrono::seconds(1);
 
 std::uint32_t leading_timeline(const api::ClusterSnapshot& cluster) {
     const api::ClusterMember* leader = cluster.leader();
@@ -41,7 +41,8 @@ void ClusterWatch::configure(const CtlConfig& ctl, const std::vector<std::string
 }
 
 void ClusterWatch::check_agent() {
-    if (!agents_.events().connected() || std::exchange(is_checking_, true)) return;
+    if (!agents_.events().connected()) return agents_.events().retry_now();
+    if (std::exchange(is_checking_, true)) return;
     const std::string url = agents_.events().url();
     const Instant began = boottime_now();
     agents_.call("GET", url, "liveness", {}, began + kAgentAnswer,

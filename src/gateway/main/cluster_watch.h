@@ -25,7 +25,7 @@ class ClusterWatch {
     MemberClient& agents() { return agents_; }
 
     // The connection to a hung agent stays open, so silence proves nothing. This leaves the agent unless it
-    // answers a request.
+    // answers a request. Without an agent, it tries the next one at once.
     void check_agent();
     // When the latest check that succeeded began. cluster() has all that the agent knew by then.
     Instant confirmed_at() const { return confirmed_at_; }

@@ -176,7 +176,7 @@ asio::awaitable<void> Gateway::reopen(std::uint64_t epoch) {
                         {},         is_current};
     if (stopped_in_order_)
         std::ranges::copy_if(peers_, std::back_inserter(reopening.peers), &api::GatewayPeer::listens);
-    reopening.still_in_recovery = [this](Instant asked) { unpromoted_ = asked; };
+    reopening.was_unpromoted = [this](Instant time) { unpromoted_ = std::max(unpromoted_, time); };
     reopening.is_for_application = settings_.is_for_application();
     if (!co_await wait_until_promoted(reopening)) co_return;
     report_password_.obtain_if_missing();

@@ -4,6 +4,7 @@
 #include <climits>
 
 #include "gateway/session/link.h"
+#include "lib/base/text.h"
 
 namespace pgherd::gateway {
 namespace {
@@ -74,9 +75,17 @@ asio::awaitable<bool> wait_until_promoted(Reopening reopening) {
     const Instant patience = after(kPromotion);
     while (reopening.is_current() && !reopening.standby_cluster && boottime_now() < patience) {
         const Instant asked = boottime_now();
-        const auto recovers = co_await session->query("SELECT WHERE pg_is_in_recovery()");
-        if (!recovers || recovers->rows.empty()) break;
-        if (reopening.is_current()) reopening.still_in_recovery(asked);
+        const auto server = co_await session->query(
+            "SELECT pg_is_in_recovery() AS recovers, "
+            "ceil(1000 * extract(epoch FROM clock_timestamp() - pg_postmaster_start_time()))::int8 AS age");
+        if (!server || !reopening.is_current()) break;
+        if (server->at(0, "recovers") != "t") {
+            // No agent may have been reachable while it was down.
+            if (const auto age = parse_int(server->at(0, "age")); age && *age >= 0)
+                reopening.was_unpromoted(asked - std::chrono::milliseconds(*age));
+            break;
+        }
+        reopening.was_unpromoted(asked);
         co_await pause_for(kLookAgain);
     }
     co_return reopening.is_current();

@@ -27,7 +27,8 @@ struct Reopening {
     std::vector<api::GatewayPeer> peers;  // that had listeners when the former primary stopped in order
     std::function<bool()> is_current;     // false once the routes have changed again
     bool is_for_application = false;
-    std::function<void(Instant asked)> still_in_recovery = [](Instant) {};
+    // Called with times at which the primary is known to have served nobody yet.
+    std::function<void(Instant)> was_unpromoted = [](Instant) {};
 };
 
 // The three steps, in this order. Each gives false if it is not current any more.

@@ -75,6 +75,10 @@ void EventReader::leave() {
     timer_ = loop_.clock().call_at(now + pause, [this] { connect(); });
 }
 
+void EventReader::retry_now() {
+    if (!stream_ && !urls_.empty()) connect();
+}
+
 void EventReader::expect_more() {
     timer_ = loop_.clock().call_at(loop_.clock().now() + kSilence, [this] { leave(); });
 }

@@ -37,6 +37,8 @@ class EventReader {
     const std::string& url() const { return url_; }
     // Goes to the next server: this one has said that it does not know how things are.
     void leave();
+    // Ends the pause between two attempts.
+    void retry_now();
 
   private:
     void connect();
