@@ -322,7 +322,9 @@ def test_the_status_names_the_commits_that_an_asynchronous_failover_has_lost_and
             new = cluster.wait_leader(other_than=old)
         all_have(cluster, 0)
         wait_for("the report", lambda: "has discarded 3 commits" in status())
-        assert ctl(cluster, "status").returncode == 0
+        # The status goes by the members' records in the store, which trail what all_have() has seen.
+        wait_for("a status without failures", lambda: ctl(cluster, "status").returncode == 0, 10)
+        assert "has discarded 3 commits" in status()
         assert "Replication was asynchronous" in ctl(cluster, "why").stdout
         [kept] = pathlib.Path(f"{old.data_dir}.discarded-wal").glob("0*")
         assert kept.stat().st_size == SEGMENT
