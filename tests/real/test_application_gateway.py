@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from herdtest import paths, processes, wire
+from herdtest import faults, paths, processes, wire
 from herdtest.gateways import PASSWORD, cluster
 from herdtest.local import pgherd
 from herdtest.waiting import meanwhile, wait_for
@@ -178,13 +178,9 @@ def test_a_listener_is_ended_if_its_gateway_was_stalled_until_the_others_went_on
             assert listener.notifications
 
 
-@contextlib.contextmanager
-def frozen(pid):
-    processes.send(pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        processes.send(pid, signal.SIGCONT)
+def frozen(herd, pid):
+    herd.freeze(pid)  # at a moment when it has not locked the store
+    return faults.stopped([pid])
 
 
 def test_it_leaves_an_agent_that_hangs(tmp_path):
@@ -202,7 +198,7 @@ def test_it_leaves_an_agent_that_hangs(tmp_path):
             wait_known(herd)
             switchover = threads.submit(herd.ctl, "switchover", "--force", "--candidate", successor)
             wait_for("the old primary to stop", lambda: not processes.alive(backend), every=0.001)
-            with frozen(brain):
+            with frozen(herd, brain):
                 sender.run("notify jobs")
                 switchover.result()
             listener.run("select")
@@ -212,7 +208,7 @@ def test_it_leaves_an_agent_that_hangs(tmp_path):
         successor, followed = roles()
         with gateway(herd, tmp_path, members=[api_of(herd, followed)]), session():
             wait_known(herd)
-            with frozen(herd.brain(followed)):
+            with frozen(herd, herd.brain(followed)):
                 herd.ctl("switchover", "--force", "--candidate", successor)
                 with session() as client:
                     assert client.value("select pg_is_in_recovery()") == "f"
@@ -222,7 +218,7 @@ def test_a_listener_outlasts_the_absence_of_the_only_agent():
     with cluster(members=1) as herd, herd.session() as listener:
         listener.run("listen jobs")
         guard = herd.agent_processes("member-1")[0]
-        with frozen(processes.parent(guard)):
+        with frozen(herd, processes.parent(guard)):
             processes.send(guard, signal.SIGTERM)
             wait_for("the agent's exit", lambda: not processes.alive(guard))
             time.sleep(5)  # longer than a listener may take after a promotion
