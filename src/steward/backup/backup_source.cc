@@ -1,7 +1,7 @@
 #include "steward/backup/backup_source.h"
 
 #include <algorithm>
-#include <filesystem>
+#include <tuple>
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -9,6 +9,7 @@
 #include "cluster/model/apply_delay.h"
 #include "cluster/model/damaged.h"
 #include "lib/base/command_words.h"
+#include "lib/base/files.h"
 #include "lib/base/port_use.h"
 #include "postgres/server/rendering.h"
 #include "steward/backup/pgbackrest.h"
@@ -26,11 +27,9 @@ std::string name_of_service(const Settings& settings) {
     return settings.service_prefix + "backup-server";
 }
 
-// The server reads its certificate when it starts.
-std::string age_of(const std::string& file) {
-    std::error_code error;
-    const auto written = std::filesystem::last_write_time(file, error);
-    return error ? "" : std::to_string(written.time_since_epoch() / 1s);
+// The server reads them only when it starts.
+std::vector<std::string> certificates_of(const Settings& settings) {
+    return {settings.backup_tls.cert_file, settings.backup_tls.ca_file};
 }
 
 supervise::Service service(const Settings& settings) {
@@ -42,7 +41,7 @@ supervise::Service service(const Settings& settings) {
         {PgBackRest::program(), "--config=" + PgBackRest::configuration_file(settings), "server"});
     service.environment["PGPASSFILE"] = postgres::password_file_path(settings.agent);
     service.environment["PGOPTIONS"] = PgBackRest::session_settings(settings.agent);
-    service.environment["CERTIFICATE_WRITTEN"] = age_of(settings.backup_tls.cert_file);
+    service.environment["CERTIFICATE_WRITTEN"] = file_stamp(certificates_of(settings));
     if (::geteuid() == 0)
         service.owner.user =
             settings.agent.postgres.run_as.empty() ? "postgres" : settings.agent.postgres.run_as;
@@ -63,6 +62,18 @@ std::vector<api::ClusterMember> candidates(const Situation& now) {
 }
 
 }  // namespace
+
+asio::awaitable<void> BackupSource::follow_certificates(News& news) {
+    const Settings& settings = tools_.settings;
+    if (!settings.lends_files()) co_return;
+    news_ = &news;
+    certificates_.watch(certificates_of(settings));
+    if (stopped_ || lent_ == service(settings)) co_return;
+    const Result<std::string> state = co_await services_.state(name_of_service(settings));
+    stopped_ = state == "inactive";
+    // A failure is tried again at the next pass, and reported by a standby.
+    if (state && !stopped_) std::ignore = co_await lend();
+}
 
 Async<void> BackupSource::lend() {
     const Settings& settings = tools_.settings;

@@ -10,6 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "lib/eventloop/watched_files.h"
+#include "steward/core/duty.h"
 #include "steward/core/services.h"
 #include "steward/core/situation.h"
 #include "steward/core/tools.h"
@@ -19,8 +21,13 @@ namespace pgherd::steward {
 class BackupSource {
   public:
     explicit BackupSource(const Tools& tools)
-        : tools_(tools), services_(tools.loop, tools.settings.outermost_supervisor()) {}
+        : tools_(tools),
+          services_(tools.loop, tools.settings.outermost_supervisor()),
+          certificates_(tools.loop, [this] { news_->look_again(); }) {}
 
+    // Restarts a running server whose certificate or CAs have changed, and wakes the duty when they do. The
+    // server keeps running on a member that has become the primary.
+    asio::awaitable<void> follow_certificates(News& news);
     // Afterwards this member lends its files, if it has a certificate and a port for that.
     Async<void> lend();
     // Afterwards it does not.
@@ -38,6 +45,8 @@ class BackupSource {
   private:
     const Tools& tools_;
     Services services_;
+    WatchedFiles certificates_;
+    News* news_ = nullptr;
     std::optional<supervise::Service> lent_;  // as it runs
     bool stopped_ = false;  // for certain; under an outer supervisor it outlives the whole member
 };

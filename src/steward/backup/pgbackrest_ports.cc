@@ -49,6 +49,7 @@ asio::awaitable<bool> PgBackRestPorts::follow_version(News& news, BackupWish wis
         repositories_.forget();
     }
     copy_ = copy_identity(tools_);
+    co_await source_.follow_certificates(news);
     co_await outlook_.renew(news, major_, std::move(wish));
     co_return upgraded;
 }
