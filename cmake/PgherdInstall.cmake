@@ -17,7 +17,7 @@ else()
   install(DIRECTORY ${generated}/share/man/man1/ DESTINATION share/man/man1)
   install(FILES ${generated}/share/man/man1/pgherd-ctl.1 DESTINATION share/man/man1 RENAME kubectl-pgherd.1)
   foreach(file lib/systemd/system/pgherd.service share/bash-completion/completions/pgherd share/fish/vendor_completions.d/pgherd.fish
-               share/zsh/site-functions/_pgherd)
+               share/zsh/site-functions/_pgherd share/pgherd/sandbox.conf)
     get_filename_component(folder ${file} DIRECTORY)
     install(FILES ${generated}/${file} DESTINATION ${folder})
   endforeach()

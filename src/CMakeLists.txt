@@ -105,7 +105,7 @@ pgherd_module(NAME platform/systemd PURE DEPS cluster/spec supervisor/plan platf
 pgherd_module(NAME platform/roster PURE DEPS lib/json cluster/model cluster/spec cluster/api postgres/scram supervisor/plan agent/ha
   platform/member platform/systemd)
 pgherd_module(NAME platform/machine DEPS lib/command_line lib/json lib/eventloop lib/http lib/process lib/x509 cluster/model cluster/patroni
-  cluster/spec cluster/store_etcd postgres/scram postgres/host steward/core platform/systemd platform/roster THIRD_PARTY openssl)
+  cluster/spec cluster/store_etcd postgres/scram postgres/host postgres/server steward/core platform/systemd platform/roster THIRD_PARTY openssl)
 pgherd_module(NAME platform/kubernetes PURE DEPS lib/json cluster/spec)
 pgherd_module(NAME platform/rollout PURE DEPS lib/json cluster/rolling)
 pgherd_module(NAME platform/charm PURE HOT OPTIMIZED_TESTS DEPS lib/json cluster/patroni cluster/spec cluster/api postgres/scram agent/health platform/member

@@ -5,20 +5,23 @@
 #include "cli/machine/commands.h"
 #include "cli/machine/console.h"
 #include "cli/machine/etcd_options.h"
-#include "cli/machine/network.h"
 #include "cli/machine/startup.h"
 #include "cluster/patroni/site_files.h"
 #include "cluster/store_etcd/store_etcd.h"
+#include "lib/base/command_words.h"
+#include "lib/base/percent_encode.h"
 #include "lib/base/random_password.h"
 #include "lib/base/secret_file.h"
 #include "lib/eventloop/complete.h"
 #include "platform/local/user.h"
 #include "platform/machine/certificates.h"
+#include "platform/machine/network.h"
 #include "platform/machine/requirements.h"
 #include "platform/machine/shared_files.h"
 #include "platform/roster/render.h"
 #include "platform/roster/token.h"
 #include "platform/systemd/render_machine.h"
+#include "postgres/host/identity.h"
 #include "postgres/scram/document_passwords.h"
 
 namespace pgherd::machine {
@@ -32,11 +35,16 @@ constexpr const char* kInitExamples =
     "  pgherd init --etcd 10.0.0.1:2379        with an existing etcd\n\n"
     "exit codes: 0 success, 1 a check or a step failed, 2 usage error or an invalid spec.";
 
+// Without them a client waits for minutes when its server's host is lost.
+constexpr const char* kTimeouts =
+    "connect_timeout=5&keepalives_idle=1&keepalives_interval=1&tcp_user_timeout=15000";
+
 struct InitOptions : SetupOptions {
     std::string spec;
     std::string adopt;
     std::vector<std::string> networks;
     std::string token_file;
+    std::string ca_dir;
     EtcdChoices etcd;
 };
 
@@ -137,6 +145,9 @@ class Founding {
         PGHERD_TRY(setup_.identity.cluster, make_cluster_keys(setup_.cluster.scope));
         PGHERD_TRY(roster.files,
                    copy_files(document_.care, spec_dir, {}, setup_.identity.cluster.roster_key));
+        if (!options_.ca_dir.empty()) {
+            PGHERD_TRY(roster.ca, read_ca(options_.ca_dir));
+        }
         set_lifetimes(roster.ca, document_.care.tls);
         return renew_ca(roster.ca, setup_.cluster.scope);
     }
@@ -182,12 +193,49 @@ class Founding {
     Setup setup_;
 };
 
-Status print_next_steps(Session& session, const std::string& token_file) {
+std::string connection_uri(const Care& care, const Entry& self, const std::string& user,
+                           const std::string& database) {
+    const MemberSpec member = managed_member(self, "", "");
+    const Endpoint server{self.address, care.gateway.enabled ? member.gateway_port : member.postgres_port};
+    return fmt::format(
+        "postgresql://{}@{}/{}?{}{}{}", percent_encode(user), to_string(server), percent_encode(database),
+        care.tls.enabled ? fmt::format("sslmode=verify-full&sslrootcert={}&", member.tls.ca_file) : "",
+        care.gateway.enabled ? "" : "target_session_attrs=read-write&", kTimeouts);
+}
+
+// For the first database of the spec whose owner can log in.
+void say_connection(const Care& care, const Entry& self) {
+    for (const auto& [database, wish] : care.databases) {
+        const auto owner = care.users.find(wish.owner);
+        if (wish.absent || owner == care.users.end() || !owner->second.login) continue;
+        const std::string file = fmt::format("{}/{}", kPasswordsDir, wish.owner);
+        say("\nApplications connect like this. Add the other members' addresses when they have joined:\n");
+        say("  {}psql '{}'",
+            postgres::exists(file) ? fmt::format("PGPASSWORD=$(cat {}) ", join_command({file})) : "",
+            connection_uri(care, self, wish.owner, database));
+        return;
+    }
+    say("Connect with `pgherd ctl psql`, and add an application's database and user with `pgherd ctl "
+        "apply`.");
+}
+
+Status print_next_steps(Session& session, const InitOptions& options, const Care& care) {
+    const std::string& token_file = options.token_file;
     PGHERD_TRY(const std::string token, session.create_token(kDefaultTokenTtl));
     if (!token_file.empty()) PGHERD_CHECK(write_file_atomically(token_file, token + "\n"));
-    say("\nCluster \"{}\" is running. Its passwords are in {} and {}.", session.identity().cluster.scope,
-        kMachineSecretsDir, kPasswordsDir);
-    say("Within {} hours, {}run this as root on each of the other machines:\n",
+    say("\nCluster \"{}\" is running. pgherd's own passwords are in {}.", session.identity().cluster.scope,
+        kMachineSecretsDir);
+    if (!care.backup.origin.to.empty()) {
+        say("The users have the passwords that they had in the backup.");
+        if (options.ca_dir.empty())
+            say("The cluster has a new CA: clients that verify the server need {}/ca.crt.", kMachineTlsDir);
+    } else if (!entries_of(kPasswordsDir).empty()) {
+        say("The generated passwords of its users are in {}.", kPasswordsDir);
+    }
+    say("Keep a copy of {} with your backups' passphrase, so that clients trust a rebuilt cluster.",
+        kAuthorityDir);
+    say_connection(care, session.identity().self);
+    say("\nWithin {} hours, {}run this as root on each of the other machines:\n",
         kDefaultTokenTtl / std::chrono::hours(1),
         token_file.empty() ? "" : fmt::format("copy {} and ", token_file));
     say("  pgherd join {}", token_file.empty() ? token : "--token-file " + token_file);
@@ -196,7 +244,7 @@ Status print_next_steps(Session& session, const std::string& token_file) {
 
 Status init(const InitOptions& options, const SpecReader& read_spec) {
     PGHERD_TRY(const Descriptor lock, lock_machine());
-    PGHERD_TRY(ClusterDocument document,
+    PGHERD_TRY(const ClusterDocument document,
                options.spec.empty() ? read_cluster_document("", "") : read_spec(options.spec));
     if (is_set_up()) {
         PGHERD_TRY(const Home home, load_home());
@@ -210,7 +258,7 @@ Status init(const InitOptions& options, const SpecReader& read_spec) {
         say("This machine is already set up for cluster \"{}\". To change its spec, use `pgherd ctl apply`",
             scope);
     } else {
-        PGHERD_CHECK(Founding(options, std::move(document)).run());
+        PGHERD_CHECK(Founding(options, document).run());
     }
     if (options.check) {
         say("All checks passed. Nothing was changed.");
@@ -220,7 +268,7 @@ Status init(const InitOptions& options, const SpecReader& read_spec) {
     PGHERD_CHECK(finish_adoption(home.identity));
     Session session(home);
     PGHERD_CHECK(start_machine(session, options.timeout));
-    return print_next_steps(session, options.token_file);
+    return print_next_steps(session, options, document.care);
 }
 
 }  // namespace
@@ -234,6 +282,8 @@ int init_main(const std::vector<std::string>& args, const SpecReader& read_spec)
     add_setup_options(parser, options);
     parser.option("--token-file", "FILE", options.token_file,
                   "write the token for `pgherd join` there instead of printing it");
+    parser.option("--ca-dir", "DIR", options.ca_dir,
+                  "use the CA in this copy of a former cluster's /var/lib/pgherd/machine/ca");
     parser.option("--adopt", "INSTANCE", options.adopt,
                   "take over an existing server: VERSION/NAME as in pg_lsclusters, or a data directory");
     parser

@@ -7,13 +7,13 @@
 
 #include "cli/machine/commands.h"
 #include "cli/machine/console.h"
-#include "cli/machine/network.h"
 #include "cli/machine/preflight.h"
 #include "cli/machine/setup.h"
 #include "cli/machine/startup.h"
 #include "lib/base/secret_file.h"
 #include "lib/base/text.h"
 #include "lib/eventloop/complete.h"
+#include "platform/machine/network.h"
 #include "platform/roster/render.h"
 #include "platform/roster/token.h"
 #include "platform/systemd/render_machine.h"
@@ -97,8 +97,8 @@ class Joining {
         PGHERD_TRY(const Hello hello, complete(loop_, unverified.call<Hello>(member_, "/hello")));
         if (fingerprint_of(hello.ca) != token_.fingerprint)
             return fail(ErrorCode::unavailable,
-                        fmt::format("the token does not match the CA of {}, so it is mistyped or for another "
-                                    "cluster; no secret was sent",
+                        fmt::format("the token does not match the CA of {}, so it is mistyped, for another "
+                                    "cluster, or older than the cluster's keys; no secret was sent",
                                     member_));
         skew_ = unix_seconds(wall_now()) - hello.time;
         peers_.emplace(loop_, TlsFiles{.ca_data = hello.ca});
@@ -140,6 +140,7 @@ class Joining {
                     .cluster = machine_cluster_spec({.name = admission.cluster.scope}, admission.etcd),
                     .member = managed_member(self_, bin_dir, options_.data_dir)};
         setup.cluster.may_bootstrap = false;
+        if (!admission.internal_backup_tls) setup.member.backup_tls = {};
         for (const auto& [path, content] : admission.files) {
             PGHERD_TRY(setup.secrets[path], base64_decode(content));
         }
@@ -174,7 +175,7 @@ Status join_cluster(const JoinOptions& options) {
         PGHERD_TRY(const Home home, load_home());
         const auto& [self, cluster] = std::tie(home.identity.self, home.identity.cluster);
         PGHERD_CHECK(check_resumable(options, self));
-        if (fingerprint_of(cluster.ca) != token.fingerprint)
+        if (fingerprint_of(cluster.ca) != token.fingerprint && !cluster.former.contains(token.fingerprint))
             return fail(fmt::format(
                 "this machine already belongs to another cluster, named \"{}\"; see `pgherd machine reset`",
                 cluster.scope));

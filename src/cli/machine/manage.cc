@@ -1,9 +1,12 @@
-// `pgherd machine`: list, token, remove, recover and reset.
+// `pgherd machine`: its subcommands, of which list, token and remove are implemented here.
 #include "cli/ctl/table.h"
 #include "cli/machine/commands.h"
 #include "cli/machine/console.h"
+#include "cli/machine/keys.h"
 #include "cli/machine/recover.h"
+#include "cli/machine/set_address.h"
 #include "cli/machine/setup.h"
+#include "platform/roster/key_change.h"
 #include "platform/roster/resilience.h"
 #include "platform/roster/token.h"
 
@@ -15,7 +18,8 @@ constexpr const char* kMachineExamples =
     "examples:\n"
     "  pgherd machine list\n"
     "  pgherd machine token --ttl 10min    for `pgherd join` on a new machine\n"
-    "  pgherd machine remove db3\n\n"
+    "  pgherd machine remove db3\n"
+    "  pgherd machine set-address db1=10.0.0.21 db2=10.0.0.22    on db1 and on db2\n\n"
     "exit codes: 0 success, 1 failure, 2 usage error.";
 
 const std::map<std::string, ctl::Format> kListFormats{{"pretty", ctl::Format::pretty},
@@ -27,7 +31,7 @@ Status list_machines(Session& session, ctl::Format format) {
     const States states = session.survey();
     ctl::Table table{.caption = "Cluster: " + session.identity().cluster.scope,
                      .columns = {{"Machine"}, {"Address"}, {"Role"}, {"State"}, {"etcd"}}};
-    for (const Entry& entry : session.roster().machines) {
+    for (const Entry& entry : session.located().machines) {
         const State* state = state_of(states, entry.name);
         table.rows.push_back({Json(entry.name), Json(entry.address),
                               Json(entry.witness ? "witness" : "member"),
@@ -66,17 +70,39 @@ Status check_removable(Session& session, const States& states, const Entry& leav
                    : std::unexpected(with_context(allowed.error(), "cannot remove " + leaving.name));
 }
 
-Status remove_named(Session& session, const std::string& name, bool force) {
+// The removed machine itself is about to be locked out, so it cannot ask the others.
+Status await_removal(Session& session, const Entry& leaving) {
+    constexpr Duration kRemovalStep = std::chrono::minutes(2);
+    const bool is_self = leaving.id == session.identity().self.id;
+    if (!is_self) PGHERD_CHECK(session.wait(kRemovalStep, [&] { return session.etcd_membership(); }));
+    return session.wait(kRemovalStep, [&] {
+        const auto has_stopped = [&] {
+            if (is_self)
+                return run_program({"systemctl", "show", "--value", "--property=MainPID", "pgherd"}) == "0\n";
+            const auto cluster = session.cluster();
+            return cluster && !cluster->member(MemberName(leaving.name));
+        };
+        return Session::Pending{has_stopped() ? "" : leaving.name + " to stop"};
+    });
+}
+
+Status remove_named(Session& session, const std::string& name, bool keep_keys, bool force) {
     PGHERD_CHECK(session.update());
     States states = session.survey();
     if (!session.roster().named(name))
         return fail(fmt::format("the cluster has no machine \"{}\"; see `pgherd machine list`", name));
     const Entry leaving = *session.roster().named(name);
     PGHERD_CHECK(check_removable(session, states, leaving));
+    States remaining = states;
+    remaining.erase(name);
+    const Status replaceable = check_keys_replaceable(remaining);
+    const bool replaces_keys = !keep_keys && replaceable;
     if (!force) {
-        PGHERD_CHECK(confirm_unless(
-            false, fmt::format("Remove {} from the cluster? It will stop, and keep its data.", name),
-            "the removal"));
+        PGHERD_CHECK(
+            confirm_unless(false,
+                           fmt::format("{0} will stop, and keep its data. {1}Remove {0} from the cluster?",
+                                       name, replaces_keys ? std::string(kKeyChangeEffect) + " " : ""),
+                           "the removal"));
         states = session.survey();
         PGHERD_CHECK(check_removable(session, states, leaving));
     }
@@ -84,15 +110,23 @@ Status remove_named(Session& session, const std::string& name, bool force) {
         if (!roster.with_id(leaving.id)) return {};
         if (roster.machines != checked) return fail("another machine has just joined or left; try again");
         remove_machine(roster, name, unreachable_in(states));
+        if (replaces_keys) request_key_change(roster);
         return {};
     }));
-    constexpr Duration kRemovalStep = std::chrono::minutes(2);
-    PGHERD_CHECK(session.wait(kRemovalStep, [&] { return session.etcd_membership(); }));
-    PGHERD_CHECK(session.wait(kRemovalStep, [&] {
-        const auto cluster = session.cluster();
-        return Session::Pending{cluster && !cluster->member(MemberName(name)) ? "" : name + " to stop"};
-    }));
+    PGHERD_CHECK(await_removal(session, leaving));
     say("{} was removed. To use that machine again, run `pgherd machine reset` on it.", name);
+    if (!keep_keys && !replaceable)
+        fmt::print(stderr, "Warning: {}. After its upgrade, run `pgherd machine rotate-keys`.\n",
+                   replaceable.error().message);
+    if (leaving.id == session.identity().self.id) {
+        if (replaces_keys) say("The others are replacing their keys; see `pgherd machine list` there.");
+        return {};
+    }
+    // Otherwise the change waits for the missing machines, and the assessment says so.
+    const bool all_are_up = std::ranges::all_of(session.roster().machines, [&](const Entry& entry) {
+        return entry.joined && state_of(states, entry.name);
+    });
+    if (replaces_keys && all_are_up) PGHERD_CHECK(await_key_change(session));
     say_assessment(session.roster(), session.survey());
     return {};
 }
@@ -103,7 +137,8 @@ int machine_main(const std::vector<std::string>& args) {
     ctl::Format format = ctl::Format::pretty;
     Duration ttl = kDefaultTokenTtl;
     std::string name;
-    bool revoke = false, force = false;
+    std::vector<std::string> moves;
+    bool revoke = false, force = false, keep_keys = false;
     ArgumentParser parser("pgherd machine",
                           "Manages the machines of a cluster that `pgherd init` has created.",
                           kMachineExamples);
@@ -115,23 +150,34 @@ int machine_main(const std::vector<std::string>& args) {
     token.flag("--revoke", revoke, "revoke all tokens instead");
     ArgumentParser& remove = parser.subcommand("remove", "Remove a running or lost machine from the cluster");
     remove.word("NAME", name, "a machine other than the leader").required = true;
+    remove.flag("--keep-keys", keep_keys, "do not replace the keys and passwords that the machine has");
+    ArgumentParser& move =
+        parser.subcommand("set-address", "Continue at new addresses; run it on each machine that has one");
+    move.word("NAME=ADDRESS", moves, "each machine that has a new address").required = true;
+    ArgumentParser& rotate = parser.subcommand(
+        "rotate-keys", "Replace the internal keys and pgherd's own passwords, and add a new CA for clients");
+    ArgumentParser& retire =
+        parser.subcommand("retire-ca", "Use only the CA that `rotate-keys` or `remove` has added");
     ArgumentParser& recovery = parser.subcommand(
         "recover", "Continue with the remaining machines after the loss of etcd's majority");
     ArgumentParser& reset =
         parser.subcommand("reset", "Undo `init` or `join` on this machine; its data is moved aside");
-    for (ArgumentParser* command : {&remove, &recovery, &reset})
+    for (ArgumentParser* command : {&remove, &rotate, &retire, &recovery, &reset})
         command->flag("--force", force, "do not ask for confirmation");
     if (const auto code = parser.read(args)) return *code;
 
     const auto run = [&, chosen = parser.chosen()]() -> Status {
         if (chosen == &reset) return reset_machine(force);
+        if (chosen == &move) return set_address(moves);
         PGHERD_TRY(Home home, load_home());
         PGHERD_CHECK(check_not_removed());
         PGHERD_CHECK(check_own_address(home.identity.self));
         Session session(std::move(home));
         if (chosen == &list) return list_machines(session, format);
         if (chosen == &token) return revoke ? revoke_tokens(session) : print_token(session, ttl);
-        return chosen == &remove ? remove_named(session, name, force) : recover(session, force);
+        if (chosen == &rotate) return rotate_keys(session, force);
+        if (chosen == &retire) return retire_previous_ca(session, force);
+        return chosen == &remove ? remove_named(session, name, keep_keys, force) : recover(session, force);
     };
     return finish("machine " + parser.chosen()->name(), run());
 }

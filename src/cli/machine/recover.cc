@@ -28,6 +28,15 @@ Status check_silent(const Roster& roster, const Names& lost) {
                             roster.at(ports.front().host)->name, to_string(ports.front())));
 }
 
+// A machine that was to get a new address may be at either. Its old one may belong to another machine now.
+Status check_silent(const Session& session, const Names& lost) {
+    const Roster located = session.located();
+    Roster before = session.roster();
+    std::erase_if(before.machines, [&](const Entry& entry) { return located.at(entry.address) != nullptr; });
+    PGHERD_CHECK(check_silent(before, lost));
+    return check_silent(located, lost);
+}
+
 Status check_own_data() {
     PGHERD_TRY(const AgentConfig agent, load_agent_config(kMachineAgentFile, {}));
     const std::string& data = agent.postgres.data_dir;
@@ -53,7 +62,7 @@ Status replace_etcd(Session& session, bool force) {
     const Names lost = unreachable_in(session.survey());
     if (lost.contains(self.name))
         return fail("pgherd is not running on this machine; run `systemctl start pgherd` first");
-    PGHERD_CHECK(check_silent(session.roster(), lost));
+    PGHERD_CHECK(check_silent(session, lost));
     say("etcd has no majority. It will be replaced by a new one on the remaining machines.");
     if (!lost.empty())
         say("These machines will be removed, and must not be running anywhere: {}.\n"
@@ -61,10 +70,10 @@ Status replace_etcd(Session& session, bool force) {
             "remaining machines.",
             join({lost.begin(), lost.end()}, ", "));
     PGHERD_CHECK(confirm_unless(force, "Recover the cluster?", "the recovery"));
-    if (!force && (session.update() || unreachable_in(session.survey()) != lost ||
-                   !check_silent(session.roster(), lost)))
+    if (!force &&
+        (session.update() || unreachable_in(session.survey()) != lost || !check_silent(session, lost)))
         return fail("etcd or a machine has come or gone meanwhile; nothing was changed");
-    if (session.announce(recovered(session.roster(), self.id, lost, wall_now())).contains(self.name))
+    if (session.announce(recovered(session.located(), self.id, lost, wall_now())).contains(self.name))
         return fail("this machine's service has stopped responding; see `journalctl -u pgherd`");
     return {};
 }
@@ -121,6 +130,8 @@ Status recover(Session& session, bool force) {
     PGHERD_CHECK(session.wait(kRecoveryStep, [&] { return session.etcd_membership(); }));
     await_checks(session);
     say("The cluster has recovered. Add machines with `pgherd machine token` and `pgherd join`.");
+    if (!session.roster().keys.holders.empty())
+        say("The lost machines still have valid keys. Replace them with `pgherd machine rotate-keys`.");
     return {};
 }
 

@@ -46,6 +46,8 @@ auto among(std::vector<std::string> names) {
 Status check_not_needed(const Home& home) {
     if (postgres::exists(kRemovedFile)) return {};
     const Entry& self = home.identity.self;
+    // A clone is not the machine that they count on.
+    if (!check_own_address(self)) return {};
     Roster roster = home.roster;
     EventLoop loop;
     Peers peers(loop);
@@ -85,6 +87,7 @@ Status reset_machine(bool force) {
     PGHERD_CHECK(
         set_aside(kConfigDir, target, among({"agent.yml", "layers", "passwords", "secrets", "tls"})));
     PGHERD_CHECK(set_aside(kMachineState, target, among({"machine", "steward"})));
+    PGHERD_CHECK(postgres::remove_file(kSandboxDropIn));
     PGHERD_CHECK(postgres::remove_file(kUnitDropIn));
     PGHERD_CHECK(run_program({"systemctl", "daemon-reload"}));
     say("This machine can now run `pgherd init` or `pgherd join`. Delete these when you no longer need "

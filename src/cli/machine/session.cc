@@ -5,9 +5,11 @@
 #include "cli/ctl/verb.h"
 #include "cli/machine/console.h"
 #include "cluster/spec/care_mark.h"
+#include "cluster/spec/cluster_document.h"
 #include "lib/base/assert.h"
 #include "lib/base/random_password.h"
 #include "lib/eventloop/complete.h"
+#include "platform/roster/key_change.h"
 #include "platform/roster/resilience.h"
 #include "platform/roster/token.h"
 #include "platform/systemd/render_machine.h"
@@ -35,17 +37,24 @@ Result<ctl::Location> own_location() {
 
 }  // namespace
 
+// The machine service replaces the keys in it, and forgets the moves, while a command waits.
+void Session::reload_identity() {
+    if (auto home = load_home()) home_.identity = std::move(home->identity);
+}
+
 States Session::survey() {
+    reload_identity();
     while (true) {
         const std::vector<Entry> asked = home_.roster.machines;
-        States states = complete(loop_, peers_.survey(home_.roster, keep_newest(home_.roster)));
+        States states = complete(loop_, peers_.survey(home_.located(), keep_newest(home_.roster)));
         if (asked == home_.roster.machines) return states;
     }
 }
 
 Status Session::update(Registry::Change change) {
-    PGHERD_TRY(Registry registry, Registry::open(loop_, home_.store, home_.identity.cluster));
-    PGHERD_TRY(Roster roster, complete(loop_, registry.update(home_.roster, std::move(change))));
+    reload_identity();
+    PGHERD_TRY(Registry registry, Registry::open(loop_, home_));
+    PGHERD_TRY(Roster roster, complete(loop_, registry.update(std::move(change))));
     if (roster != home_.roster) announce(std::move(roster));
     return {};
 }
@@ -56,9 +65,11 @@ Names Session::announce(Roster roster) {
 }
 
 Result<std::string> Session::create_token(Duration ttl) {
-    Token token{.fingerprint = fingerprint_of(home_.identity.cluster.ca)};
+    Token token;
     PGHERD_TRY(token.secret, random_password());
     PGHERD_CHECK(update([&](Roster& roster) {
+        token.fingerprint =
+            roster.keys.in_force.empty() ? fingerprint_of(identity().cluster) : roster.keys.in_force;
         add_token(roster, token.secret, ttl, wall_now());
         return Status();
     }));
@@ -88,9 +99,13 @@ bool Session::spec_is_applied() {
     const Member* self = view && view->config ? view->member(MemberName(identity().self.name)) : nullptr;
     if (!self) return identity().self.witness;
     const auto report = api::steward_report_in(remote_->call(*self, api::get("steward", kPeerPatience)));
-    return report && std::ranges::all_of(std::array{"accounts", "gateway", "pooler"}, [&](const char* duty) {
-               return report->duty(duty).mark == care_mark(view->config->document);
-           });
+    const auto care = read_care(view->config->document);
+    if (!report || !care) return false;
+    if (care->gateway.enabled && !view->config->standby_cluster && report->duty("gateway").login.empty())
+        return false;
+    return std::ranges::all_of(std::array{"accounts", "gateway", "pooler"}, [&](const char* duty) {
+        return report->duty(duty).mark == care_mark(view->config->document);
+    });
 }
 
 Status Session::run_ctl(const std::vector<std::string>& words, std::string& output) {

@@ -19,6 +19,7 @@ class Session {
 
     const Identity& identity() const { return home_.identity; }
     const Roster& roster() const { return home_.roster; }
+    Roster located() const { return home_.located(); }
 
     // Also takes over the newest roster that any machine has, so it works without etcd.
     States survey();
@@ -30,7 +31,7 @@ class Session {
 
     Result<ClusterView> cluster();
     Result<api::MemberStatus> status_of(const Member& member);
-    // Whether this member's steward has applied the current configuration.
+    // Whether this member's steward has applied the current configuration, and logged in through the gateway.
     bool spec_is_applied();
     // Runs a command of `pgherd ctl`, and appends what it prints to `output`.
     static Status run_ctl(const std::vector<std::string>& words, std::string& output);
@@ -46,6 +47,8 @@ class Session {
     Pending etcd_membership();
 
   private:
+    void reload_identity();
+
     Home home_;
     EventLoop loop_;
     Peers peers_{loop_};

@@ -10,12 +10,12 @@
 #include <sys/stat.h>
 
 #include "cli/machine/console.h"
-#include "cli/machine/network.h"
 #include "lib/base/random_password.h"
 #include "lib/json/fields.h"
 #include "lib/json/yaml.h"
 #include "platform/local/user.h"
 #include "platform/machine/certificates.h"
+#include "platform/machine/network.h"
 #include "platform/machine/shared_files.h"
 #include "platform/roster/layout.h"
 #include "platform/roster/render.h"
@@ -49,7 +49,7 @@ Status write_private_files(const Setup& setup, const std::vector<MemberFile>& fi
     PGHERD_CHECK(put_file(kIdentityFile, write_json(setup.identity)));
     PGHERD_CHECK(put_file(kRosterFile, write_json(setup.roster)));
     if (setup.roster.own_etcd) PGHERD_CHECK(put_file(kEtcdHostsFile, with_seated_hosts("", setup.roster)));
-    PGHERD_CHECK(issue_internal_certificate(setup.identity));
+    PGHERD_CHECK(tend_internal_certificate(setup.identity));
     PGHERD_CHECK(renew_member_certificate(setup.roster.ca, self));
     PGHERD_CHECK(write_shared_files(setup.roster.files));
     for (const auto& [path, content] : setup.secrets) PGHERD_CHECK(put_file(path, content));
@@ -120,14 +120,6 @@ Status check_resumable(const SetupOptions& options, const Entry& self) {
     for (const std::string& name : options.host_names)
         if (std::ranges::count(self.host_names, name) == 0) return contradiction("--host-name");
     return {};
-}
-
-Status check_own_address(const Entry& self) {
-    if (choose_interface(own_interfaces(), self.address)) return {};
-    return fail(
-        fmt::format("this machine no longer has the address {}. Restore it, or run `pgherd machine remove "
-                    "{}` on another member and join again",
-                    self.address, self.name));
 }
 
 Status contradiction(std::string_view option) {

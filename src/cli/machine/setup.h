@@ -29,7 +29,6 @@ Result<Descriptor> lock_machine();
 Result<Entry> describe_self(const SetupOptions& options, const std::string& address);
 // For a repeated command: refuses a machine that was removed, and options that contradict the first run.
 Status check_resumable(const SetupOptions& options, const Entry& self);
-Status check_own_address(const Entry& self);
 Status contradiction(std::string_view option);
 std::string configured_data_dir();
 

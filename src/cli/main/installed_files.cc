@@ -16,7 +16,8 @@ namespace {
 
 std::map<std::string, std::string> installed_files(const CommandOutline& program) {
     std::map<std::string, std::string> files{
-        {"lib/systemd/system/pgherd.service", machine_unit("the member in /etc/pgherd")},
+        {"lib/systemd/system/pgherd.service", installed_unit()},
+        {"share/pgherd/sandbox.conf", std::string(unit_sandbox())},
         {"share/bash-completion/completions/pgherd", completion_script(program, Shell::bash)},
         {"share/fish/vendor_completions.d/pgherd.fish", completion_script(program, Shell::fish)},
         {"share/zsh/site-functions/_pgherd", completion_script(program, Shell::zsh)}};

@@ -10,6 +10,7 @@
 #include "lib/eventloop/spawn.h"
 #include "lib/json/fields.h"
 #include "platform/machine/requirements.h"
+#include "platform/roster/key_change.h"
 #include "platform/roster/render.h"
 #include "platform/roster/token.h"
 #include "platform/systemd/render_machine.h"
@@ -58,8 +59,10 @@ Status add_credentials(Admission& admission) {
     std::vector<std::string> paths;
     for (const char* name : kMachineSecrets) paths.push_back(fmt::format("{}/{}", kMachineSecretsDir, name));
     for (const std::filesystem::path& file : entries_of(kPasswordsDir)) paths.push_back(file);
+    PGHERD_TRY(const AgentConfig agent, load_agent_config(kMachineAgentFile, {}));
+    admission.internal_backup_tls = text_in(object_or_empty(agent.document, "steward"), "backup_ca_file") ==
+                                    tls_files_in(kInternalTlsDir).ca_file;
     if (!admission.roster.own_etcd) {
-        PGHERD_TRY(const AgentConfig agent, load_agent_config(kMachineAgentFile, {}));
         const StoreConfig& store = agent.store;
         admission.etcd = {
             .endpoints = store.endpoints,
@@ -75,6 +78,9 @@ Status add_credentials(Admission& admission) {
         PGHERD_TRY(const std::string content, read_file(path));
         admission.files[path] = base64_encode(content);
     }
+    // This member may not have written the newest ones yet.
+    for (const auto& [name, password] : admission.roster.keys.passwords)
+        admission.files[fmt::format("{}/{}", kMachineSecretsDir, name)] = base64_encode(password + "\n");
     return {};
 }
 
@@ -103,15 +109,30 @@ Async<std::string> answer_applicant(Log& log, Keeper& keeper, const HttpRequest&
     co_return write_json(admission);
 }
 
+Standing standing_of(const Inquiry& inquiry, const Home& home) {
+    const auto& former = home.identity.cluster.former;
+    if (home.roster.with_id(inquiry.id) || !former.contains(inquiry.keys)) return {};
+    return {proof_of_removal(inquiry.id, former.at(inquiry.keys))};
+}
+
 Async<std::string> answer_request(Log& log, Keeper& keeper, const HttpRequest& request) {
     const std::string route = request.method + " " + request.path;
     if (route == "GET /hello")
         co_return write_json(Hello{keeper.home().identity.cluster.ca, unix_seconds(wall_now())});
+    if (route == "POST /standing") {
+        PGHERD_CO_TRY(const Inquiry inquiry, parse_as<Inquiry>(request.body));
+        co_return write_json(standing_of(inquiry, keeper.home()));
+    }
     if (route == "POST /requirements" || route == "POST /join")
         co_return co_await answer_applicant(log, keeper, request);
     if (!request.client_certificate) co_return fail(ErrorCode::denied, "a machine's certificate is required");
     if (route == "GET /state") co_return write_json(keeper.state());
     if (route == "GET /roster") co_return write_json(keeper.home().roster);
+    if (route == "POST /keys") {
+        PGHERD_CO_TRY(const ClusterKeys keys, parse_as<ClusterKeys>(request.body));
+        PGHERD_CO_CHECK(keeper.receive_keys(keys));
+        co_return write_json(keeper.state());
+    }
     if (route != "POST /roster") co_return invalid("no such route");
     PGHERD_CO_TRY(const Roster roster, parse_as<Roster>(request.body));
     PGHERD_CO_CHECK(keeper.accept(roster));

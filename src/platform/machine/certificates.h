@@ -2,7 +2,7 @@
 // needs nobody's help after it has been down for longer than they last.
 //
 // The cluster CA is the one that clients trust, and is renewed. The internal CA is for etcd and the machine
-// services, and outlasts the cluster: etcd cannot reload a CA, and a failover must not depend on a renewal.
+// services, and does not expire: etcd cannot reload a CA, and a failover must not depend on a renewal.
 #pragma once
 
 #include <string>
@@ -13,11 +13,19 @@
 namespace pgherd::machine {
 
 Result<ClusterKeys> make_cluster_keys(const std::string& scope);
-Status issue_internal_certificate(const Identity& identity);
+// Writes the files of the internal certificate unless they match the identity. Returns whether it did.
+Result<bool> tend_internal_certificate(const Identity& identity);
 
+// Reads a copy of kAuthorityDir. It must have a CA that is still valid, with its key.
+Result<ClusterCa> read_ca(const std::string& directory);
 void set_lifetimes(ClusterCa& ca, const TlsWish& wish);
 // Creates the CA, or its successor when that is due.
 Status renew_ca(ClusterCa& ca, const std::string& scope);
+// Adds a CA that is trusted, but does not sign, so that clients can be given its certificate first. It
+// replaces an earlier one of this kind.
+Status add_successor_ca(ClusterCa& ca, const std::string& scope);
+// Makes that CA the only one.
+Status switch_to_successor_ca(ClusterCa& ca);
 // Writes the member's certificate files if they are due. Returns when to call it again.
 Result<WallTime> renew_member_certificate(const ClusterCa& ca, const Entry& self);
 

@@ -1,8 +1,10 @@
 #include "platform/machine/home.h"
 
+#include <fmt/format.h>
 #include <unistd.h>
 
 #include "cluster/patroni/agent_config.h"
+#include "platform/machine/network.h"
 #include "platform/roster/layout.h"
 #include "platform/systemd/render_machine.h"
 #include "postgres/host/identity.h"
@@ -34,6 +36,15 @@ Status check_not_removed() {
     return {};
 }
 
+Status check_own_address(const Entry& self) {
+    if (has_address(self.address)) return {};
+    return fail(
+        fmt::format("this machine does not have the address of {0}, {1}. If it is {0}, restore that "
+                    "address or run `pgherd machine set-address {0}=ADDRESS`. If it is a clone, run "
+                    "`pgherd machine reset`",
+                    self.name, self.address));
+}
+
 Result<Home> load_home() {
     if (!is_set_up()) return fail("this machine was not set up by `pgherd init` or `pgherd join`");
     Home home;
@@ -45,6 +56,13 @@ Result<Home> load_home() {
     PGHERD_TRY(const AgentConfig agent, load_agent_config(kMachineAgentFile, {}));
     home.store = agent.store;
     return home;
+}
+
+Status replace_identity(Home& home, Identity identity) {
+    if (identity == home.identity) return {};
+    PGHERD_CHECK(put_file(kIdentityFile, write_json(identity)));
+    home.identity = std::move(identity);
+    return {};
 }
 
 StoreConfig own_etcd_config(const Entry& self) {

@@ -15,13 +15,20 @@ namespace pgherd::machine {
 // Whether `pgherd init` or `pgherd join` has written all its files.
 bool is_set_up();
 Status check_not_removed();
+// Fails on a machine that has a new address, and on a clone.
+Status check_own_address(const Entry& self);
 
 struct Home {
     Identity identity;
     Roster roster;  // this machine's copy
     StoreConfig store;
+
+    // The roster with the addresses at which the machines are expected now.
+    Roster located() const { return with_moves(roster, identity.moves); }
 };
 Result<Home> load_home();
+// On the disk first, and then in `home`.
+Status replace_identity(Home& home, Identity identity);
 
 StoreConfig own_etcd_config(const Entry& self);
 

@@ -21,6 +21,7 @@ namespace pgherd::machine {
 namespace {
 
 constexpr const char* kEtcdService = "etcd";
+constexpr std::string_view kAlarmLabel = "alarm:";  // as in "memberID:1 alarm:NOSPACE"
 
 std::string etcd_path(const Roster& roster, std::string_view name) {
     return fmt::format("{}/{}/{}", kEtcdDir, roster.version.epoch, name);
@@ -114,12 +115,29 @@ Async<void> OwnEtcd::take_step(Roster roster, EtcdMembers members, Names unreach
     co_return Status();
 }
 
+Async<void> OwnEtcd::restart() {
+    co_return co_await services_.restart(kEtcdService);
+}
+
 asio::awaitable<bool> OwnEtcd::votes() {
-    if (running_.empty()) co_return false;
-    const auto answer =
-        co_await ask(local_, "POST", https_url(self_.address, kEtcdClientPort) + "/v3/kv/range", {},
-                     to_text(etcd::probing_read()), after(kEtcdPatience));
-    co_return answer && answer->status == 200;
+    co_return (co_await call_own("/kv/range", etcd::probing_read())).has_value();
+}
+
+asio::awaitable<std::string> OwnEtcd::alarm() {
+    const JsonObject status = (co_await call_own("/maintenance/status", {})).value_or(JsonObject());
+    for (const std::string& error : from_json_as<std::vector<std::string>>(list_in(status, "errors")))
+        if (const std::size_t at = error.find(kAlarmLabel); at != std::string::npos)
+            co_return std::string(trim(error.substr(at + kAlarmLabel.size())));
+    co_return "";
+}
+
+Async<JsonObject> OwnEtcd::call_own(std::string path, JsonObject body) {
+    if (running_.empty()) co_return fail("etcd does not run on this machine");
+    PGHERD_CO_TRY(const HttpClientResponse answer,
+                  co_await ask(local_, "POST", https_url(self_.address, kEtcdClientPort) + "/v3" + path, {},
+                               to_text(body), after(kEtcdPatience)));
+    if (answer.status != 200) co_return fail(answer.body);
+    co_return parse_json_object(answer.body);
 }
 
 Async<JsonObject> OwnEtcd::call(std::string path, JsonObject body, etcd::Repeat repeat) {

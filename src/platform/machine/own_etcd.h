@@ -21,10 +21,15 @@ class OwnEtcd {
     // Lists etcd's current members. Fails without a quorum.
     Async<EtcdMembers> members();
     Async<void> take_step(Roster roster, EtcdMembers members, Names unreachable);
+    Async<void> restart();
     asio::awaitable<bool> votes();
+    // Such as NOSPACE. Empty if there is none, or if etcd does not answer.
+    asio::awaitable<std::string> alarm();
 
   private:
     Async<JsonObject> call(std::string path, JsonObject body, etcd::Repeat repeat);
+    // Calls this machine's etcd, and no other.
+    Async<JsonObject> call_own(std::string path, JsonObject body);
     Status configure(const Roster& roster, const EtcdMembers& members) const;
     Async<void> discard();
 

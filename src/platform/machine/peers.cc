@@ -59,6 +59,7 @@ Async<std::string> Peers::send(std::string address, std::string path, std::strin
     const char* method = body.empty() ? "GET" : "POST";
     auto answer = co_await ask(client_, method, https_url(address, kServicePort) + path, {}, std::move(body),
                                after(patience));
+    if (!answer && answer.error().code == ErrorCode::denied) co_return std::unexpected(answer.error());
     if (!answer) co_return fail(ErrorCode::unavailable, answer.error().message);
     if (answer->status == 200) co_return std::move(answer->body);
     if (answer->status == 403) co_return fail(ErrorCode::denied, answer->body);
@@ -86,6 +87,26 @@ asio::awaitable<Names> Peers::announce(Roster roster) {
     for (const Entry& entry : roster.machines)
         calls.push_back(call<State>(entry.address, "/roster", write_json(roster)));
     co_return unreachable_in(by_name(roster, co_await results_of(std::move(calls))));
+}
+
+asio::awaitable<std::string> Peers::probe_etcd(std::string address) {
+    for (const std::uint16_t port : {kEtcdPeerPort, kEtcdClientPort})
+        if (const auto answer = co_await ask(prober_, "GET", https_url(address, port) + "/version", {}, "",
+                                             after(kPeerPatience));
+            !answer)
+            co_return answer.error().message;
+    co_return "";
+}
+
+asio::awaitable<std::map<std::string, std::string>> Peers::broken_links(Roster roster, std::string self) {
+    std::erase_if(roster.machines, [&](const Entry& entry) { return !entry.seated || entry.name == self; });
+    std::vector<asio::awaitable<std::string>> probes;
+    for (const Entry& voter : roster.machines) probes.push_back(probe_etcd(voter.address));
+    const std::vector<std::string> errors = co_await results_of(std::move(probes));
+    std::map<std::string, std::string> broken;
+    for (std::size_t i = 0; i < errors.size(); ++i)
+        if (!errors[i].empty()) broken[roster.machines[i].name] = errors[i];
+    co_return broken;
 }
 
 Peers::OnNewer keep_newest(Roster& known) {

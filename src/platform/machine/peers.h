@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -17,9 +18,10 @@ inline constexpr Duration kPeerPatience = std::chrono::seconds(2);
 class Peers {
   public:
     explicit Peers(EventLoop& loop, TlsFiles tls = tls_files_in(kInternalTlsDir))
-        : client_(loop, {.tls = std::move(tls)}) {}
+        : client_(loop, {.tls = tls}), prober_(loop, {.tls = std::move(tls), .max_kept = 0}) {}
 
-    // A POST if there is a body. A refusal has the code `denied`, and the machine's own words.
+    // A POST if there is a body. A refusal has the code `denied`, and the machine's own words. So has a
+    // certificate that this machine cannot verify.
     template <class Answer>
     Async<Answer> call(std::string address, std::string path, std::string body = {},
                        Duration patience = kPeerPatience) {
@@ -34,12 +36,16 @@ class Peers {
     asio::awaitable<States> survey(Roster roster, OnNewer newer = {});
     // Hands a roster to its machines, and returns those that did not take it. They fetch it when they can.
     asio::awaitable<Names> announce(Roster roster);
+    // Connects to both ports of each other voter's etcd as etcd itself would. Returns the errors by name.
+    asio::awaitable<std::map<std::string, std::string>> broken_links(Roster roster, std::string self);
 
   private:
     Async<std::string> send(std::string address, std::string path, std::string body, Duration patience);
     Async<State> visit(Entry entry, Version known, OnNewer newer);
+    asio::awaitable<std::string> probe_etcd(std::string address);
 
     HttpClient client_;
+    HttpClient prober_;  // keeps no connection, because an established one outlives a closed port
 };
 
 // For survey(): keeps the newest roster in `known`.

@@ -8,7 +8,7 @@
 #include "lib/eventloop/async.h"
 #include "lib/eventloop/loop.h"
 #include "lib/ports/store.h"
-#include "platform/roster/messages.h"
+#include "platform/machine/home.h"
 
 namespace pgherd::machine {
 
@@ -23,20 +23,21 @@ Async<Revision> swap_record(Store& store, Swap swap);
 
 class Registry {
   public:
-    static Result<Registry> open(EventLoop& loop, const StoreConfig& store, const ClusterKeys& keys);
+    // `home` must outlive it. The keys in it may be replaced at any time.
+    static Result<Registry> open(EventLoop& loop, const Home& home);
 
     // Applies `change` to the current roster, and returns the result. `change` runs again if somebody else
-    // was faster, or if the outcome of the write is unknown. `known` replaces a missing or older record.
+    // was faster, or if the outcome of the write is unknown. This machine's copy replaces a missing or older
+    // record.
     using Change = std::function<Status(Roster&)>;
-    Async<Roster> update(Roster known, Change change = {});
+    Async<Roster> update(Change change = {});
     [[nodiscard]] std::unique_ptr<Watch> watch(Store::Seen seen) { return store_->watch(std::move(seen)); }
 
   private:
-    Registry(std::unique_ptr<Store> store, std::string key)
-        : store_(std::move(store)), key_(std::move(key)) {}
+    Registry(std::unique_ptr<Store> store, const Home& home) : store_(std::move(store)), home_(&home) {}
 
     std::unique_ptr<Store> store_;
-    std::string key_;
+    const Home* home_;
 };
 
 }  // namespace pgherd::machine

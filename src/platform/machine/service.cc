@@ -25,21 +25,25 @@ namespace {
 constexpr Duration kLongestHandover = std::chrono::seconds(4);  // the supervisor allows 5 s
 constexpr std::size_t kLargestRoster = std::size_t{2} * 1024 * 1024;
 
-// etcd must run even while another program has the port.
+// etcd must run even while another program has the port. When the trusted CAs change, the server starts anew,
+// which ends the connections of those that it no longer trusts.
 asio::awaitable<void> keep_listening(EventLoop& loop, Log& log, Keeper& keeper,
                                      std::unique_ptr<HttpServer>& server) {
     const HttpServerOptions options{.listen = {keeper.home().identity.self.address, kServicePort},
                                     .tls = tls_files_in(kInternalTlsDir),
                                     .verify_client = "optional",
                                     .max_body = kLargestRoster};
-    for (bool told = false;; co_await pause_for(std::chrono::seconds(1))) {
+    for (bool told = false;;) {
+        server.reset();
         auto opened = HttpServer::listen(loop, options, machine_api(loop, log, keeper));
         report_status(opened ? "" : "FAILED: " + opened.error().message);
         if (opened) {
             server = std::move(*opened);
-            co_return;
+            co_await keeper.certificates_rewritten().wait();
+            continue;
         }
         if (!std::exchange(told, true)) log.error("machine-trouble", opened.error().message + "; retrying");
+        co_await pause_for(std::chrono::seconds(1));
     }
 }
 
@@ -54,20 +58,22 @@ bool has_running_leader(const Snapshot& snapshot) {
 
 Status run_service() {
     give_up_oom_protection();
-    PGHERD_TRY(const Home home, load_home());
-    const ClusterKeys& cluster = home.identity.cluster;
+    PGHERD_TRY(Home home, load_home());
+    const std::string scope = home.identity.cluster.scope;
+    // A crash may have left a certificate beside another's key.
+    PGHERD_CHECK(tend_internal_certificate(home.identity));
     EventLoop loop;
     LogWriter log(home.identity.self.name + " machine");
     // The agent is about to start, and should not have to wait for etcd to get a valid certificate.
     if (const auto renewed = renew_member_certificate(home.roster.ca, home.identity.self); !renewed)
         log.warning("machine-trouble", renewed.error().message);
-    PGHERD_TRY(Registry registry, Registry::open(loop, home.store, cluster));
-    PGHERD_TRY(auto config, open_etcd_store(loop, home.store, agents_prefix(cluster.scope) + "config"));
+    PGHERD_TRY(Registry registry, Registry::open(loop, home));
+    PGHERD_TRY(auto config, open_etcd_store(loop, home.store, agents_prefix(scope) + "config"));
     Keeper keeper(loop, log, home, std::move(registry), std::move(config));
     std::unique_ptr<HttpServer> server;
     spawn(loop, keep_listening(loop, log, keeper, server));
     keeper.start();
-    PGHERD_TRY(const auto agents, open_etcd_store(loop, home.store, agents_prefix(cluster.scope)));
+    PGHERD_TRY(const auto agents, open_etcd_store(loop, home.store, agents_prefix(scope)));
     std::unique_ptr<Watch> handover;
     Timer limit;
     // The agent has stopped before this service, and etcd stops after it. etcd drops writes while it passes
@@ -85,13 +91,21 @@ Status run_service() {
     return {};
 }
 
+// A machine that is alone cannot pose as another, and its local clients need no address.
+Status check_may_start() {
+    const auto home = load_home();
+    return home && home->roster.machines.size() > 1 ? check_own_address(home->identity.self) : Status();
+}
+
 }  // namespace
 
 int service_main(const std::vector<std::string>& args) {
     ArgumentParser parser("pgherd machine-service",
                           "Manages this machine's etcd, certificates and shared secrets.");
+    bool check = false;
+    parser.flag("--check", check, "only check that this machine has the address that its cluster knows");
     if (const auto code = parser.read(args)) return *code;
-    const Status done = run_service();
+    const Status done = check ? check_may_start() : run_service();
     if (!done) fmt::print(stderr, "pgherd machine-service: {}\n", done.error().message);
     return done ? 0 : 1;
 }

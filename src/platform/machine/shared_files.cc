@@ -51,11 +51,16 @@ Result<SharedFiles> copy_files(Care& care, const std::string& spec_dir, SharedFi
         auto copy = std::ranges::find(in_use, *path, [](const auto& entry) { return entry.second.source; });
         const auto content = read_file(Path(spec_dir) / *path, {}, kFileBytes);
         if (content) {
+            const auto same = std::ranges::find_if(in_use, [&](const auto& entry) {
+                return entry.second.source == *path && entry.second.content == base64_encode(*content);
+            });
             // The digest is keyed, because the configuration is no secret.
             const std::string digest = fingerprint_of(hmac_sha256(roster_key, *path + '\0' + *content));
             const std::string name =
                 fmt::format("{}-{}", Path(*path).filename().string(), digest.substr(0, kDigestLength));
-            copy = in_use.try_emplace(name, *path, base64_encode(*content)).first;
+            // An unchanged file keeps its name, even after the roster key has been replaced.
+            copy =
+                same != in_use.end() ? same : in_use.try_emplace(name, *path, base64_encode(*content)).first;
         } else if (copy == in_use.end() || content.error().code != ErrorCode::not_found) {
             return invalid(content.error().message);
         } else if (on_kept) {
@@ -95,12 +100,12 @@ void merge_files(SharedFiles& stored, SharedFiles wanted, WallTime read_at, Wall
 Status publish_files(const Home& home, const SharedFiles& files, WallTime read_at) {
     if (files.empty() && home.roster.files.empty()) return {};
     EventLoop loop;
-    PGHERD_TRY(Registry registry, Registry::open(loop, home.store, home.identity.cluster));
+    PGHERD_TRY(Registry registry, Registry::open(loop, home));
     const auto replace = [&](Roster& roster) -> Status {
         merge_files(roster.files, files, read_at, wall_now());
         return {};
     };
-    PGHERD_TRY(const Roster roster, complete(loop, registry.update(home.roster, replace)));
+    PGHERD_TRY(const Roster roster, complete(loop, registry.update(replace)));
     Peers peers(loop);
     complete(loop, peers.announce(roster));
     return {};

@@ -129,6 +129,9 @@ JsonObject steward(const ClusterSpec& cluster, const MemberSpec& member, const T
                member.pooler_metrics_port ? member.pooler_metrics_port : member.metrics_port + 1);
     }
     put_all(object, tls.steward);
+    put(object, "backup_cert_file", member.backup_tls.cert_file);
+    put(object, "backup_key_file", member.backup_tls.key_file);
+    put(object, "backup_ca_file", member.backup_tls.ca_file);
     put(object, "ca_key_file", member.ca_key_file);
     put(object, "machines_report", member.machines_report);
     return object;

@@ -87,6 +87,7 @@ struct MemberSpec {
     std::string ca_key_file;  // of the cluster's certificate authority; empty = not on this machine
     bool clone_from = false;  // while it is a standby, new members copy from it rather than from the primary
     std::string machines_report;  // the machine service's; empty = there is none
+    TlsFiles backup_tls;          // of pgBackRest's server and client; no files = `tls`
 };
 
 // server.crt, server.key and ca.crt.

@@ -44,6 +44,7 @@ void fields(Codec& codec, ClusterKeys& keys) {
     codec.always("roster_key", keys.roster_key);
     codec.always("ca", keys.ca);
     codec.always("ca_key", keys.ca_key);
+    codec.field("former", keys.former);
 }
 
 void fields(Codec& codec, Identity& identity) {
@@ -52,11 +53,22 @@ void fields(Codec& codec, Identity& identity) {
     codec.field("adopted", identity.adopted);
     codec.field("adopts", identity.adopts);
     codec.field("networks", identity.networks);
+    codec.field("spare", identity.spare);
+    codec.field("moves", identity.moves);
 }
 
 void fields(Codec& codec, Hello& hello) {
     codec.always("ca", hello.ca);
     codec.always("time", hello.time);
+}
+
+void fields(Codec& codec, Inquiry& inquiry) {
+    codec.always("id", inquiry.id);
+    codec.always("keys", inquiry.keys);
+}
+
+void fields(Codec& codec, Standing& standing) {
+    codec.field("removal", standing.removal);
 }
 
 void fields(Codec& codec, Application& application) {
@@ -86,6 +98,7 @@ void fields(Codec& codec, Admission& admission) {
     codec.always("roster", admission.roster);
     codec.always("etcd", admission.etcd);
     codec.always("files", admission.files);
+    codec.field("internal_backup_tls", admission.internal_backup_tls);
 }
 
 void fields(Codec& codec, State& state) {
@@ -96,6 +109,10 @@ void fields(Codec& codec, State& state) {
     codec.field("settled", state.settled);
     codec.field("outdated", state.outdated);
     codec.always("time", state.time);
+    codec.field("alarm", state.alarm);
+    codec.field("replaces_keys", state.replaces_keys);
+    codec.field("unconfined", state.unconfined);
+    codec.field("broken_links", state.broken_links);
 }
 
 }  // namespace pgherd::machine

@@ -78,6 +78,9 @@ MemberSpec managed_member(const Entry& self, const std::string& bin_dir, const s
         member.steward_dir = data_dir + "-steward";
     }
     member.machines_report = kReportFile;
+    // The backup server lends all files to a client that its CA has signed, and the CA of the cluster's
+    // clients cannot be replaced without notice.
+    member.backup_tls = tls_files_in(kInternalTlsDir);
     return member;
 }
 
@@ -86,8 +89,25 @@ std::vector<MemberFile> managed_files(const ClusterSpec& cluster, const MemberSp
         witness ? std::vector{witness_file(cluster, member)} : machine_files(cluster, member);
     files.push_back({kUnitDropIn, fmt::format(kDropIn, fmt::arg("data_dir", member.data_dir),
                                               fmt::arg("removed", kRemovedFile))});
+    files.push_back({kSandboxDropIn, std::string(unit_sandbox())});
     files.push_back({kMachineLayer, supervise::layer_yaml(machine_layer(witness))});
     return files;
+}
+
+std::string with_address(std::string_view agent_file, const std::string& from, const std::string& to) {
+    const auto with_colon = [](const std::string& host) {
+        return fmt::format(fmt::runtime(host.contains(':') ? "[{}]:" : "{}:"), host);
+    };
+    const std::string old_text = with_colon(from);
+    std::vector<std::string> lines = split(agent_file, '\n');
+    for (std::string& line : lines) {
+        const std::size_t at = line.find(old_text);
+        const bool whole =
+            at != std::string::npos && at > 0 && std::string_view(" \t\"'").contains(line[at - 1]);
+        if (whole && (line.contains("_address") || line.contains("listen")))
+            line.replace(at, old_text.size(), with_colon(to));
+    }
+    return join(lines, "\n");
 }
 
 JsonObject etcd_config(const Roster& roster, const Entry& self, const EtcdMembers& members,
@@ -103,6 +123,10 @@ JsonObject etcd_config(const Roster& roster, const Entry& self, const EtcdMember
                          {"key-file", files.key_file},
                          {"trusted-ca-file", files.ca_file},
                          {"client-cert-auth", true}};
+    // etcd would refuse a peer whose packets leave from another of its addresses than the one in its
+    // certificate. Before 3.6, its file can turn that off only under the name of the internal structure.
+    JsonObject peer_tls = tls;
+    peer_tls["skip-client-san-verification"] = true;
     return {{"name", self.name},
             {"data-dir", data_dir},
             {"listen-client-urls", client_url},
@@ -113,7 +137,8 @@ JsonObject etcd_config(const Roster& roster, const Entry& self, const EtcdMember
             {"initial-cluster-state", roster.founder == self.id ? "new" : "existing"},
             {"initial-cluster-token", fmt::format("pgherd-{}", roster.version.epoch)},
             {"client-transport-security", tls},
-            {"peer-transport-security", tls},
+            {"peer-transport-security", peer_tls},
+            {"PeerTLSInfo", JsonObject{{"SkipClientSANVerify", true}}},
             {"enable-grpc-gateway", true},
             {"heartbeat-interval", kEtcdHeartbeat.count()},
             {"election-timeout", kEtcdElection.count()},
@@ -122,7 +147,7 @@ JsonObject etcd_config(const Roster& roster, const Entry& self, const EtcdMember
             {"auto-compaction-mode", "periodic"},
             {"auto-compaction-retention", "1h"},
             {"logger", "zap"},
-            {"log-level", "error"}};
+            {"log-level", "warn"}};
 }
 
 supervise::Service etcd_service(const Entry& self, const std::string& config_file) {

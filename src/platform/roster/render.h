@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cluster/spec/cluster_document.h"
@@ -22,6 +23,10 @@ std::vector<std::uint16_t> cluster_ports(bool postgres, bool etcd);
 MemberSpec managed_member(const Entry& self, const std::string& bin_dir, const std::string& data_dir);
 // kMachineLayer comes last, so its presence shows that all were written.
 std::vector<MemberFile> managed_files(const ClusterSpec& cluster, const MemberSpec& member, bool witness);
+
+// The agent's file with `to` instead of `from` in the addresses that the member publishes. The
+// administrator may have edited the file, so all else stays as it is.
+std::string with_address(std::string_view agent_file, const std::string& from, const std::string& to);
 
 // etcd's configuration file. `members` matters only when a learner starts for the first time. Without them,
 // an etcd that has lost its data refuses to start, unless this machine is the roster's founder.

@@ -6,6 +6,9 @@
 
 #include "cluster/model/dispensable.h"
 #include "lib/base/text.h"
+#include "platform/roster/key_change.h"
+#include "platform/roster/layout.h"
+#include "platform/systemd/render_machine.h"
 
 namespace pgherd::machine {
 namespace {
@@ -70,11 +73,51 @@ void inspect(const Entry& entry, const State* state, bool etcd_works, Findings& 
     else if (!state)
         findings.fault(
             name + " is unreachable",
-            fmt::format("Start it again. If it is permanently lost, run `pgherd machine remove {}`.", name));
+            fmt::format(
+                "Start it again. If it has a new address, run `pgherd machine set-address` on it. If it "
+                "is permanently lost, run `pgherd machine remove {}`.",
+                name));
+    else if (!state->alarm.empty())
+        findings.fault(fmt::format("etcd on {} has raised the alarm {}", name, state->alarm),
+                       "It accepts no writes until you remove the cause, and run `etcdctl alarm disarm`.");
     else if (etcd_works && !state->trouble.empty())
         findings.fault(fmt::format("{}: {}", name, state->trouble), see_log);
     else if (etcd_works && entry.seated && !state->votes)
-        findings.fault(fmt::format("etcd on {} is not voting", name), see_log);
+        findings.fault(fmt::format("etcd on {} is not voting", name),
+                       fmt::format("{} If etcd's data is damaged, stop pgherd there, empty {}, and start "
+                                   "pgherd again.",
+                                   see_log, kEtcdDir));
+}
+
+// A voter that is down has been reported already.
+void inspect_links(const States& states, Findings& findings) {
+    for (const auto& [name, state] : states) {
+        if (!state) continue;
+        for (const auto& [voter, error] : state->broken_links)
+            if (const State* other = state_of(states, voter); other && other->votes)
+                findings.fault(
+                    fmt::format("{} cannot connect to etcd on {} ({}), so the loss of another machine can "
+                                "stop the cluster",
+                                name, voter, error),
+                    fmt::format("Open ports {} and {} between all machines.", kEtcdClientPort,
+                                kEtcdPeerPort));
+    }
+}
+
+void inspect_keys(const Roster& roster, const States& states, Findings& findings) {
+    Names holders;
+    for (const auto& [address, name] : roster.keys.holders) holders.insert(name);
+    if (roster.keys.step != KeyStep::none)
+        findings.warning("the keys are being replaced: " + key_change_progress(roster, states),
+                         "This continues by itself, but needs every machine.");
+    else if (!holders.empty())
+        findings.warning(
+            "removed machines still have valid keys: " + join({holders.begin(), holders.end()}, ", "),
+            "Run `pgherd machine rotate-keys`.");
+    else if (!roster.ca.successor_key.empty())
+        findings.warning("the previous CA is still in use",
+                         fmt::format("Give your clients {}/ca.crt, and then run `pgherd machine retire-ca`.",
+                                     kMachineTlsDir));
 }
 
 }  // namespace
@@ -92,6 +135,7 @@ api::DutyReport assess(const Roster& roster, const States& states, WallTime now)
             "Start the missing machines. If they are permanently lost, run `pgherd machine recover`.");
     for (const Entry& entry : roster.machines)
         inspect(entry, state_of(states, entry.name), etcd_works, findings);
+    inspect_links(states, findings);
     if (std::ranges::any_of(states,
                             [&](const auto& entry) { return entry.second && !agrees(*entry.second, now); }))
         findings.fault("the machines' clocks differ by more than a minute",
@@ -105,6 +149,13 @@ api::DutyReport assess(const Roster& roster, const States& states, WallTime now)
         if (const State* state = state_of(states, entry.name); state && state->outdated)
             findings.warning(fmt::format("restart pending on {}: a new binary is installed", entry.name),
                              fmt::format("Run `systemctl restart pgherd` on {}.", entry.name));
+    inspect_keys(roster, states, findings);
+    for (const Entry& entry : roster.machines)
+        if (const State* state = state_of(states, entry.name); state && state->unconfined)
+            findings.warning(
+                fmt::format("pgherd.service on {} has no sandbox", entry.name),
+                fmt::format("Run `cp {} {}; systemctl daemon-reload; systemctl restart pgherd` on {}.",
+                            kInstalledSandbox, kSandboxDropIn, entry.name));
     return findings.report(
         fmt::format("{} machines; the cluster can survive the loss of any one", strength.machines));
 }

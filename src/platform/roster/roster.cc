@@ -1,12 +1,16 @@
 #include "platform/roster/roster.h"
 
 #include <algorithm>
+#include <array>
+#include <optional>
 #include <tuple>
+#include <utility>
 
 #include <fmt/format.h>
 
 #include "agent/ha/slots.h"
 #include "lib/base/text.h"
+#include "platform/roster/key_change.h"
 
 namespace pgherd::machine {
 namespace {
@@ -14,6 +18,14 @@ namespace {
 constexpr std::size_t kSeats = 3;
 constexpr std::size_t kLongestName = 63;  // of a replication slot
 constexpr std::size_t kRememberedRemovals = 16;
+constexpr auto kKeySteps =
+    std::to_array<std::string_view>({"", "due", "trust", "use", "revoke", "passwords"});
+
+std::optional<KeyStep> parse_key_step(std::string_view name) {
+    const auto* found = std::ranges::find(kKeySteps, name);
+    if (found == kKeySteps.end()) return std::nullopt;
+    return static_cast<KeyStep>(found - kKeySteps.begin());
+}
 
 const Entry* find_entry(const Roster& roster, std::string Entry::* field, const std::string& value) {
     const auto found = std::ranges::find(roster.machines, value, field);
@@ -80,6 +92,21 @@ void fields(Codec& codec, ClusterCa& ca) {
     codec.always("keys", ca.keys);
     codec.always("lifetime", ca.lifetime);
     codec.always("ca_lifetime", ca.ca_lifetime);
+    codec.field("successor_key", ca.successor_key);
+}
+
+std::string_view to_string(KeyStep step) {
+    return kKeySteps.at(std::to_underlying(step));
+}
+
+void fields(Codec& codec, KeyChange& change) {
+    codec.word("step", change.step, parse_key_step, KeyStep::none);
+    codec.field("again", change.again);
+    codec.field("in_force", change.in_force);
+    codec.field("next", change.next);
+    codec.field("done", change.done);
+    codec.field("passwords", change.passwords);
+    codec.field("holders", change.holders);
 }
 
 void fields(Codec& codec, Roster& roster) {
@@ -91,6 +118,7 @@ void fields(Codec& codec, Roster& roster) {
     codec.field("tokens", roster.tokens);
     codec.field("files", roster.files);
     codec.always("ca", roster.ca);
+    codec.field("keys", roster.keys);
 }
 
 std::int64_t unix_seconds(WallTime time) {
@@ -109,6 +137,10 @@ Status check_machine_name(const std::string& name) {
 
 Status admit(Roster& roster, Entry entry) {
     PGHERD_CHECK(check_machine_name(entry.name));
+    if (keys_are_in_transit(roster.keys))
+        return fail(ErrorCode::conflict,
+                    "the cluster's keys are being replaced; create a new token when `pgherd machine list` no "
+                    "longer says so");
     std::erase_if(roster.machines,
                   [&](const Entry& other) { return !other.joined && other.address == entry.address; });
     for (const Entry& other : roster.machines) {
@@ -139,6 +171,9 @@ void remove_machine(Roster& roster, const std::string& name, const Names& unreac
     if (entry == roster.machines.end()) return;
     if (entry->joined && !entry->witness) roster.removed.push_back(name);
     if (roster.removed.size() > kRememberedRemovals) roster.removed.erase(roster.removed.begin());
+    roster.keys.holders[entry->address] = name;
+    // It may have the new keys already.
+    if (roster.keys.step != KeyStep::none) request_key_change(roster);
     roster.machines.erase(entry);
     assign_seats(roster, unreachable);
 }
@@ -154,6 +189,39 @@ Roster recovered(Roster roster, const std::string& founder, const Names& lost, W
     roster.version.epoch =
         std::max(roster.version.epoch / kEpochsPerSecond + 1, unix_seconds(now)) * kEpochsPerSecond + rank;
     return roster;
+}
+
+Roster with_moves(Roster roster, const Moves& moves) {
+    for (Entry& entry : roster.machines)
+        if (const auto move = moves.find(entry.name); move != moves.end()) entry.address = move->second;
+    return roster;
+}
+
+Status check_moves(const Roster& roster, const Moves& moves) {
+    for (const auto& [name, address] : moves) {
+        const Entry* entry = roster.named(name);
+        if (!entry) return invalid(fmt::format("the cluster has no machine \"{}\"", name));
+        if (address.contains(':') != entry->address.contains(':'))
+            return invalid(fmt::format("the new address of {} must have the same IP version as {}", name,
+                                       entry->address));
+    }
+    const Roster moved = with_moves(roster, moves);
+    for (const Entry& entry : moved.machines)
+        if (const Entry* first = moved.at(entry.address); first != &entry)
+            return invalid(
+                fmt::format("{} and {} would both have the address {}; specify the new address of "
+                            "each machine that has one",
+                            first->name, entry.name, entry.address));
+    return {};
+}
+
+void record_move(Roster& roster, const std::string& name, const Moves& moves) {
+    const auto entry = std::ranges::find(roster.machines, name, &Entry::name);
+    const auto move = moves.find(name);
+    if (entry == roster.machines.end() || move == moves.end() || entry->address == move->second) return;
+    const Entry* displaced = roster.at(move->second);
+    entry->address = move->second;
+    if (displaced) record_move(roster, displaced->name, moves);
 }
 
 JsonObject with_membership(JsonObject config, const Roster& roster) {

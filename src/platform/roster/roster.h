@@ -9,6 +9,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "lib/base/time.h"
@@ -48,8 +49,28 @@ struct ClusterCa {
     std::string keys;
     std::int64_t lifetime = 0;
     std::int64_t ca_lifetime = 0;
+    // The key of a CA in `certificates` that signs nothing until the administrator retires the others.
+    std::string successor_key;
     bool operator==(const ClusterCa&) const = default;
 };
+
+// The progress of a change of the keys. key_change.h describes the steps.
+enum class KeyStep : std::uint8_t { none, due, trust, use, revoke, passwords };
+std::string_view to_string(KeyStep step);
+
+struct KeyChange {
+    KeyStep step = KeyStep::none;
+    bool again = false;             // another change must follow this one
+    std::string in_force;           // the fingerprint of the keys in use; empty = those of `init`
+    std::string next;               // that of the keys which this change introduces
+    std::vector<std::string> done;  // the ids of the machines that have carried out the step
+    std::map<std::string, std::string> passwords;  // the new ones, by the names of their files
+    std::map<std::string, std::string> holders;    // removed machines with valid keys: names by addresses
+    bool operator==(const KeyChange&) const = default;
+};
+
+// New addresses, by the names of their machines.
+using Moves = std::map<std::string, std::string>;
 
 struct Roster {
     Version version;
@@ -60,6 +81,7 @@ struct Roster {
     std::map<std::string, std::int64_t> tokens;  // from a secret's hash to its expiry, in seconds since 1970
     std::map<std::string, SharedFile> files;     // by their names in kSharedFilesDir
     ClusterCa ca;
+    KeyChange keys;
     bool operator==(const Roster&) const = default;
 
     // Null if there is none.
@@ -74,6 +96,7 @@ void fields(Codec& codec, Entry& entry);
 void fields(Codec& codec, Version& version);
 void fields(Codec& codec, SharedFile& file);
 void fields(Codec& codec, ClusterCa& ca);
+void fields(Codec& codec, KeyChange& change);
 void fields(Codec& codec, Roster& roster);
 
 using Names = std::set<std::string>;
@@ -89,6 +112,12 @@ void mark_joined(Roster& roster, const std::string& id, const Names& unreachable
 void remove_machine(Roster& roster, const std::string& name, const Names& unreachable);
 // The roster of a new etcd cluster, which `founder` starts without the `lost` machines.
 Roster recovered(Roster roster, const std::string& founder, const Names& lost, WallTime now);
+
+Roster with_moves(Roster roster, const Moves& moves);
+// Refuses unknown names, and a result in which two machines have the same address.
+Status check_moves(const Roster& roster, const Moves& moves);
+// Records the move of the machine `name`, and of those whose addresses it has taken over.
+void record_move(Roster& roster, const std::string& name, const Moves& moves);
 
 // The dynamic configuration with the roster's `members` and `removed_members`.
 JsonObject with_membership(JsonObject config, const Roster& roster);

@@ -30,7 +30,7 @@ StateDirectory=pgherd
 StateDirectoryMode=0700
 RuntimeDirectory=pgherd
 Environment=PEBBLE=/etc/pgherd PEBBLE_SOCKET={socket} PEBBLE_PERSIST=never
-ExecStart={program} supervisor run --verbose
+{precondition}ExecStart={program} supervisor run --verbose
 # The supervisor ends its services in order; systemd kills what is left after it.
 KillMode=mixed
 TimeoutStopSec=5min
@@ -49,6 +49,35 @@ TasksMax=infinity
 WantedBy=multi-user.target
 )";
 
+constexpr std::string_view kAddressCheck =
+    "# A machine of `init` or `join` that lacks its address, such as a clone, must not pose as the member.\n"
+    "ExecStartPre=pgherd machine-service --check\n";
+
+// ProtectSystem=strict and ProtectHome are left out because tablespaces and repositories can be anywhere,
+// PrivateTmp because of COPY, PrivateDevices and ProtectClock because of the watchdog, and
+// MemoryDenyWriteExecute because of JIT compilation.
+constexpr std::string_view kSandbox =
+    R"(# Confines PostgreSQL and pgherd. Programs that they run cannot use sudo.
+# Change a setting with `systemctl edit pgherd`. To turn the sandbox off, empty this file.
+[Service]
+NoNewPrivileges=yes
+CapabilityBoundingSet=
+ProtectSystem=full
+ReadWritePaths=-/etc/pgherd -/etc/postgresql -/usr/local
+ProtectKernelTunables=yes
+ProtectKernelModules=yes
+ProtectKernelLogs=yes
+ProtectControlGroups=yes
+RestrictAddressFamilies=AF_UNIX AF_INET AF_INET6 AF_NETLINK
+RestrictNamespaces=yes
+RestrictRealtime=yes
+RestrictSUIDSGID=yes
+LockPersonality=yes
+SystemCallArchitectures=native
+SystemCallFilter=@system-service
+SystemCallErrorNumber=EPERM
+)";
+
 // In a unit, "%" begins a specifier, and a backslash at the end of a line joins it with the next.
 std::string unit_text(std::string_view text) {
     std::string written;
@@ -57,6 +86,11 @@ std::string unit_text(std::string_view text) {
         written += c == '\\' || static_cast<unsigned char>(c) < ' ' ? '?' : c;
     }
     return written;
+}
+
+std::string unit_of(std::string_view member, std::string_view precondition = {}) {
+    return fmt::format(kUnit, fmt::arg("member", unit_text(member)), fmt::arg("socket", kMachineSocket),
+                       fmt::arg("precondition", precondition), fmt::arg("program", kProgram));
 }
 
 Password secret(const char* name) {
@@ -103,9 +137,12 @@ bool is_host(std::string_view text) {
                std::string::npos;
 }
 
-std::string machine_unit(std::string_view member) {
-    return fmt::format(kUnit, fmt::arg("member", unit_text(member)), fmt::arg("socket", kMachineSocket),
-                       fmt::arg("program", kProgram));
+std::string installed_unit() {
+    return unit_of("the member in /etc/pgherd", kAddressCheck);
+}
+
+std::string_view unit_sandbox() {
+    return kSandbox;
 }
 
 std::vector<MemberFile> machine_files(ClusterSpec cluster, const MemberSpec& spec) {
@@ -122,9 +159,8 @@ std::vector<MemberFile> render_machine(const ClusterDocument& document, const Ma
                                        const EtcdStore& etcd) {
     const ClusterSpec cluster = machine_cluster_spec(document, etcd);
     auto files = machine_files(cluster, machine_member_spec(document, machine));
-    files.push_back(
-        {"/etc/systemd/system/pgherd.service",
-         machine_unit(fmt::format("member {} of cluster {}", machine.name.text(), cluster.scope))});
+    files.push_back({"/etc/systemd/system/pgherd.service",
+                     unit_of(fmt::format("member {} of cluster {}", machine.name.text(), cluster.scope))});
     return files;
 }
 

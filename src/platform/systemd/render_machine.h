@@ -29,8 +29,13 @@ inline constexpr const char* kMachineTlsDir = "/etc/pgherd/tls";
 // Whether this has the form of a host name or an address.
 bool is_host(std::string_view text);
 
-// The text of pgherd.service, which is also installed with the program. `member` ends its description.
-std::string machine_unit(std::string_view member);
+// The text of the pgherd.service that is installed with the program.
+std::string installed_unit();
+// A drop-in that confines the unit. It is not part of the unit, because an upgrade of the package must not
+// take privileges from the callbacks and archive commands of an existing member.
+std::string_view unit_sandbox();
+inline constexpr const char* kSandboxDropIn = "/etc/systemd/system/pgherd.service.d/sandbox.conf";
+inline constexpr const char* kInstalledSandbox = "/usr/share/pgherd/sandbox.conf";
 
 // `etcd`: where members meet.
 ClusterSpec machine_cluster_spec(const ClusterDocument& document, const EtcdStore& etcd);

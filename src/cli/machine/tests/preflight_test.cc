@@ -5,8 +5,8 @@
 
 #include <gtest/gtest.h>
 
-#include "cli/machine/network.h"
 #include "lib/base/testing/temp_dir.h"
+#include "platform/machine/network.h"
 
 namespace pgherd::machine {
 namespace {

@@ -30,7 +30,7 @@ class SpecFiles : public ::testing::Test {
     Result<std::string> apply() {
         Care care;
         care.backup.repositories["main"].passphrase_file = "phrase";
-        PGHERD_TRY(files_, copy_files(care, dir_.file(""), files_in_use(live_, files_), "key"));
+        PGHERD_TRY(files_, copy_files(care, dir_.file(""), files_in_use(live_, files_), roster_key_));
         live_ = care;
         return base64_decode(files_in_use(live_, files_).begin()->second.content);
     }
@@ -39,6 +39,7 @@ class SpecFiles : public ::testing::Test {
     }
 
     TempDir dir_;
+    std::string roster_key_ = "key";
     Care live_;
     SharedFiles files_;
 };
@@ -51,6 +52,15 @@ TEST_F(SpecFiles, AChangedFileIsCopiedExactlyAndThePreviousCopyStays) {
         EXPECT_NE(live_, before);
     }
     EXPECT_EQ(files_.size(), 2U);
+}
+
+TEST_F(SpecFiles, AnUnchangedFileKeepsItsNameWhenTheRosterKeyIsReplaced) {
+    write("one");
+    ASSERT_TRUE(apply());
+    const Care before = live_;
+    roster_key_ = "another";
+    ASSERT_TRUE(apply());
+    EXPECT_EQ(live_, before);
 }
 
 TEST_F(SpecFiles, AFormerPassphraseAndTheFileOfAConcurrentChangeAreKept) {

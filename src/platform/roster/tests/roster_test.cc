@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "platform/roster/render.h"
 #include "platform/roster/resilience.h"
 #include "platform/roster/token.h"
 #include "rosters.h"
@@ -68,6 +69,26 @@ TEST(Roster, ARecoveryOutranksAllThatTheLostMachinesWroteAndSeatsItsFounder) {
     EXPECT_EQ(parse_as<Roster>(write_json(after)).value(), after);
 }
 
+TEST(Roster, RefusesAMoveToAnAddressThatStaysTakenAndRecordsASwapAsOne) {
+    Roster roster = roster_of("abc");
+    for (const Moves& bad :
+         {Moves{{"x", "y"}}, Moves{{"a", "b"}}, Moves{{"a", "x"}, {"b", "x"}}, Moves{{"a", "fd00::1"}}})
+        EXPECT_FALSE(check_moves(roster, bad)) << write_json(bad);
+    const Moves moves{{"a", "b"}, {"b", "a"}, {"c", "x"}};
+    EXPECT_TRUE(check_moves(roster, moves));
+    record_move(roster, "a", moves);
+    EXPECT_EQ(roster, with_moves(roster_of("abc"), {{"a", "b"}, {"b", "a"}}));
+}
+
+TEST(AgentFile, GetsTheNewAddressOnlyWhereTheMemberPublishesIt) {
+    const auto file = [](const std::string& host) {
+        return "# was 10.0.0.1:8008\r\nconnect_address: \"" + host + ":8008\"\r\nproxy_address: " + host +
+               ":6432\nlisten: 110.0.0.1:5432\nhosts: [ 10.0.0.1:2379 ]\n";
+    };
+    EXPECT_EQ(with_address(file("10.0.0.1"), "10.0.0.1", "10.0.0.21"), file("10.0.0.21"));
+    EXPECT_EQ(with_address(file("[fd00::1]"), "fd00::1", "fd00::21"), file("[fd00::21]"));
+}
+
 TEST(Token, IsReadBackAndNeverRepeatedInAnError) {
     const Token token{std::string(32, 's'), fingerprint_of("ca"), {"10.0.0.11", "fd00::12"}};
     const std::string text = write_token(token);
@@ -84,14 +105,6 @@ TEST(Token, IsValidUntilItExpiresAndIsStoredAsAHash) {
     EXPECT_FALSE(check_token(roster, "sesame", now + 1h));
     EXPECT_FALSE(check_token(roster, "", now));
     EXPECT_FALSE(write_json(roster).contains("sesame"));
-}
-
-States states_of(const Roster& roster, std::string_view down = "") {
-    States states;
-    for (const Entry& entry : roster.machines)
-        states.emplace(entry.name, down.contains(entry.name) ? Result<State>(fail("down"))
-                                                             : State{.votes = entry.seated, .settled = true});
-    return states;
 }
 
 std::string verdict(std::string_view machines, std::string_view down = "") {
@@ -121,6 +134,18 @@ TEST(Resilience, WarnsOfAWitnessThatRunsAReplacedBinary) {
     const api::DutyReport report = assess(roster, states, {});
     EXPECT_TRUE(report.warning);
     EXPECT_EQ(report.hint, "Run `systemctl restart pgherd` on w.");
+}
+
+TEST(Resilience, FailsForABrokenLinkToAWorkingVoterAndForAnAlarm) {
+    const Roster roster = roster_of("abc");
+    States states = states_of(roster);
+    states["b"]->broken_links["c"] = "timed out";
+    EXPECT_TRUE(assess(roster, states, {}).fails());
+    states["c"] = fail("down");
+    EXPECT_FALSE(assess(roster, states, {}).text.contains("timed out"));
+    states = states_of(roster);
+    states["a"]->alarm = "NOSPACE";
+    EXPECT_TRUE(assess(roster, states, {}).fails());
 }
 
 TEST(Resilience, AMachineWithAWrongClockIsOutvoted) {

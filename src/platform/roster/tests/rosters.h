@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "platform/roster/roster.h"
+#include "platform/roster/messages.h"
 
 namespace pgherd::machine {
 
@@ -21,6 +21,16 @@ inline Roster roster_of(std::string_view letters) {
     Roster roster{.own_etcd = true};
     for (const char letter : letters) add_joined(roster, letter);
     return roster;
+}
+
+inline States states_of(const Roster& roster, std::string_view down = "") {
+    States states;
+    for (const Entry& entry : roster.machines)
+        states.emplace(entry.name,
+                       down.contains(entry.name)
+                           ? Result<State>(fail("down"))
+                           : State{.votes = entry.seated, .settled = true, .replaces_keys = true});
+    return states;
 }
 
 inline std::string seats(const Roster& roster) {

@@ -1,4 +1,4 @@
-#include "cli/machine/network.h"
+#include "platform/machine/network.h"
 
 #include <algorithm>
 #include <array>
@@ -69,6 +69,10 @@ std::vector<Interface> own_interfaces() {
                 {one->ifa_name, address.to_string(), network_of(address, address_in(one->ifa_netmask))});
     }
     return all;
+}
+
+bool has_address(const std::string& address) {
+    return std::ranges::count(own_interfaces(), address, &Interface::address) > 0;
 }
 
 std::string address_towards(const std::string& address) {

@@ -17,6 +17,8 @@ struct Interface {
 
 // Without loopback and link-local addresses.
 std::vector<Interface> own_interfaces();
+// Whether one of this machine's interfaces has the address.
+bool has_address(const std::string& address);
 // The address from which this machine would connect to that one. It sends nothing. Empty if there is no
 // route.
 std::string address_towards(const std::string& address);

@@ -1,0 +1,118 @@
+#include "platform/roster/key_change.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "lib/base/text.h"
+#include "platform/roster/token.h"
+#include "postgres/scram/scram.h"
+
+namespace pgherd::machine {
+namespace {
+
+void begin_next_step(KeyChange& change) {
+    change.done.clear();
+    if (change.step != KeyStep::passwords) {
+        change.step = static_cast<KeyStep>(std::to_underlying(change.step) + 1);
+        if (change.step == KeyStep::use) change.in_force = change.next;
+    } else if (change.again) {
+        change = {.step = KeyStep::due, .in_force = change.in_force, .holders = change.holders};
+    } else {
+        change = {.in_force = change.in_force};
+    }
+}
+
+}  // namespace
+
+void request_key_change(Roster& roster) {
+    roster.tokens.clear();
+    KeyChange& change = roster.keys;
+    // No machine uses the new keys before the step `use`, so until then the change can start over.
+    if (change.step >= KeyStep::use)
+        change.again = true;
+    else
+        change = {.step = KeyStep::due, .in_force = change.in_force, .holders = change.holders};
+}
+
+bool keys_are_in_transit(const KeyChange& change) {
+    return change.step >= KeyStep::trust && change.step <= KeyStep::revoke;
+}
+
+std::string key_change_obstacle(const Roster& roster, const States& states) {
+    for (const Entry& entry : roster.machines) {
+        const State* state = state_of(states, entry.name);
+        if (!entry.joined) return entry.name + " has not finished joining";
+        if (!state) return entry.name + " is unreachable";
+        if (!state->replaces_keys) return entry.name + " runs an older release of pgherd";
+    }
+    for (const Entry& entry : roster.machines)
+        if (const State* state = state_of(states, entry.name);
+            entry.seated && !(state->votes && state->settled))
+            return "etcd is not ready on " + entry.name;
+    return {};
+}
+
+void begin_key_change(KeyChange& change, const std::string& next) {
+    change.step = KeyStep::trust;
+    change.next = next;
+    change.done.clear();
+}
+
+bool step_restarts_etcd(KeyStep step) {
+    return step == KeyStep::trust || step == KeyStep::revoke;
+}
+
+bool has_turn_to_restart(const Roster& roster, const std::string& id) {
+    const auto first = std::ranges::find_if(
+        roster.machines, [&](const Entry& entry) { return entry.seated && !is_done(roster.keys, entry.id); });
+    return first != roster.machines.end() && first->id == id;
+}
+
+bool is_done(const KeyChange& change, const std::string& id) {
+    return std::ranges::count(change.done, id) > 0;
+}
+
+void finish_key_step(Roster& roster, const KeyChange& seen, const std::string& id) {
+    KeyChange& change = roster.keys;
+    if (change.step < KeyStep::trust || change.step != seen.step || change.next != seen.next) return;
+    if (!is_done(change, id)) change.done.push_back(id);
+    if (awaited_by_key_step(roster).empty()) begin_next_step(change);
+}
+
+Names awaited_by_key_step(const Roster& roster) {
+    Names names;
+    for (const Entry& entry : roster.machines)
+        if (entry.joined && !is_done(roster.keys, entry.id)) names.insert(entry.name);
+    return names;
+}
+
+std::string key_change_progress(const Roster& roster, const States& states) {
+    if (std::string obstacle = key_change_obstacle(roster, states); !obstacle.empty()) return obstacle;
+    if (roster.keys.step == KeyStep::due) return "waiting for " + roster.machines.front().name;
+    const Names awaited = awaited_by_key_step(roster);
+    return "waiting for " + join({awaited.begin(), awaited.end()}, ", ");
+}
+
+std::string fingerprint_of(const ClusterKeys& keys) {
+    return fingerprint_of(keys.ca);
+}
+
+void follow_key_change(Identity& identity, const KeyChange& change) {
+    if (!identity.spare) return;
+    if (fingerprint_of(*identity.spare) == change.in_force) std::swap(identity.cluster, *identity.spare);
+    if (change.step == KeyStep::revoke && fingerprint_of(identity.cluster) == change.in_force)
+        identity.spare.reset();
+}
+
+Result<std::string> sealing_key(const Identity& identity, const Roster& roster) {
+    const std::string& wanted = roster.keys.in_force;
+    if (wanted.empty() || wanted == fingerprint_of(identity.cluster)) return identity.cluster.roster_key;
+    if (identity.spare && wanted == fingerprint_of(*identity.spare)) return identity.spare->roster_key;
+    return fail("this machine lacks the cluster's current keys");
+}
+
+std::string proof_of_removal(const std::string& id, const std::string& roster_key) {
+    return derived_password(roster_key, "pgherd removed " + id);
+}
+
+}  // namespace pgherd::machine
