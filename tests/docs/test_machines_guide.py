@@ -31,6 +31,9 @@ def test_the_six_commands_of_the_guide_give_a_healthy_cluster_within_a_minute():
         connect = re.search(r"```\n(PGPASSWORD=.*?)\n```", page, re.DOTALL)[1]
         assert db3.run(connect + " -Atc \"select pg_size_bytes(current_setting('shared_buffers')) > 2^27\"").stdout == "t\n"
         db2.run("cd /; sudo -u postgres pgherd ctl list")
+        postmaster = db2.run("cat /proc/$(head -1 /var/lib/pgherd/data/postmaster.pid)/{status,mounts}").stdout
+        assert "NoNewPrivs:\t1" in postmaster
+        assert re.search(r" /usr \w+ ro,", postmaster)
         assert "as root or as postgres" in db2.run("cd /; sudo -u nobody pgherd ctl list", check=False).stderr
         assert len({machine.run("cat /etc/pgherd/tls/server.key").stdout for machine in commands}) == 3
         for machine in commands:

@@ -97,6 +97,7 @@ def test_the_status_tests_each_link_between_voters_whose_packets_leave_from_othe
         member = json.loads(cluster.run(f"{joined.ETCDCTL} member list -w json"))["members"][0]["ID"]
         alarm = json.dumps({"action": "ACTIVATE", "alarm": "NOSPACE", "memberID": str(member)})
         cluster.wait_healthy()
-        db2.run(f"cd /var/lib/pgherd/machine/tls; curl -sSfk --http1.1 --cert server.crt --key server.key -d '{alarm}' https://{db2.address}:2379/v3/maintenance/alarm")
+        db2.run(f"cd /var/lib/pgherd/machine/tls; curl -sSfk --http1.1 --cert server.crt --key server.key -d '{alarm}' "
+                f"https://{db2.address}:2379/v3/maintenance/alarm")
         wait_for("the alarm", lambda: "has raised the alarm NOSPACE" in cluster.run("pgherd machine list"), every=1)
         cluster.run(f"{joined.ETCDCTL} alarm disarm")

@@ -30,7 +30,9 @@ def test_the_first_machine_is_replaced_and_the_cluster_grows_to_five_and_back():
         assert cluster.etcd_members() == ["db1", "db2", "db3"]
 
         cluster.remove(db2)
-        cluster.remove(db3)
+        cluster.machines.remove(db3)
+        assert "others are replacing their keys" in db3.run("pgherd machine remove db3 --force").stdout
+        wait_for("the new keys", lambda: cluster.check() == ("WARNING", "the previous CA is still in use"), 120, every=1)
         assert cluster.etcd_members() == ["db1", "db4", "db5"]
         wait_for("their slots to be dropped", lambda: slots(cluster) == ["db1", "db5"])
         db2.reboot()

@@ -1,4 +1,5 @@
 """The keys of a cluster from `pgherd init` are replaced under writes, and a removed machine is locked out."""
+import functools
 import json
 
 from herdtest import booted, joined
@@ -8,6 +9,7 @@ HOME = "/var/lib/pgherd/machine"
 BACKUP = {"repositories": {"r": {"path": "/srv/backups"}}}
 # Each opens one door of the machine $host with the files of a machine, which are below $root.
 CURL = f"curl -sSfk --http1.1 -m 5 --cert $root{HOME}/tls/server.crt --key $root{HOME}/tls/server.key"
+PSQL = 'PGPASSWORD=$(cat $root/etc/pgherd/secrets/{}-password) psql -Xw "host=$host dbname=postgres {}" </dev/null'
 LOGINS = {
     "machine service": f"{CURL} https://$host:8009/roster",
     "etcd": f"{CURL} https://$host:2379/version",
@@ -15,8 +17,9 @@ LOGINS = {
     "backup server": (f"openssl s_client -tls1_2 -connect $host:8432 -cert $root{HOME}/tls/server.crt -key $root{HOME}/tls/server.key "
                       "</dev/null"),
     "REST API": 'curl -sSfk -u "pgherd:$(cat $root/etc/pgherd/secrets/restapi-password)" -d "" https://$host:8008/reload',
-    **{role: f'PGPASSWORD=$(cat $root/etc/pgherd/secrets/{file}-password) psql -Xw "host=$host user={role} dbname=postgres {more}" </dev/null'
-       for role, file, more in (("postgres", "superuser", ""), ("replicator", "replication", "replication=true"), ("rewind", "rewind", ""))},
+    "superuser": PSQL.format("superuser", "user=postgres"),
+    "replication": PSQL.format("replication", "user=replicator replication=true"),
+    "rewind": PSQL.format("rewind", "user=rewind"),
 }
 
 
@@ -31,6 +34,14 @@ def stored(machine, name):
 
 def step_of(machine):
     return stored(machine, "roster").get("keys", {}).get("step")
+
+
+def has_taken(machine, step, old_keys):
+    """Whether the change is at this step, and the machine has the keys that belong to it."""
+    if step_of(machine) != step:
+        return False
+    identity = stored(machine, "identity")
+    return ("spare" in identity, identity["cluster"] == old_keys) == (step in ("trust", "use"), step == "trust")
 
 
 def hold(machine):
@@ -52,21 +63,19 @@ def test_all_keys_are_replaced_under_writes_although_the_leader_loses_power_at_e
         db1.run("mkdir old; tar -C / -c var/lib/pgherd/machine etc/pgherd | tar -C old -x")
         old = stored(db1, "identity")["cluster"]
         assert open_doors(db1, db2, "old") == LOGINS.keys() - {"backup server"}
-        has_taken = {"trust": lambda keys: "spare" in keys, "use": lambda keys: keys["cluster"]["ca"] != old["ca"],
-                     "revoke": lambda keys: "spare" not in keys, "passwords": lambda keys: True}
         held, other = db2, db3
         hold(held)
         with db1.start("pgherd machine rotate-keys --force") as command:
             wait_for("the request", lambda: step_of(db1))
             command.kill()
-        for step, taken in has_taken.items():
-            wait_for(f"the step {step}", lambda step=step, taken=taken, other=other: step_of(other) == step and taken(stored(other, "identity")), 90)
+        for step in ("trust", "use", "revoke", "passwords"):
+            wait_for(f"the step {step}", functools.partial(has_taken, other, step, old), 90)
             assert "the keys are being replaced" in wait_for("the status", cluster.check)[1]
             victim = wait_for("a leader", cluster.leader)
             victim.cut_power()
             writer.wait_for_a_write()
             victim.power_on()
-            wait_for("its return", lambda victim=victim: "stopped" not in victim.run("pgherd ctl list").stdout)
+            wait_for("both standbys", lambda: cluster.run("pgherd ctl list").count("streaming") == 2, 120, every=1)
             assert step_of(other) == step
             if step != "passwords":
                 hold(other)
@@ -100,7 +109,7 @@ def test_a_removed_machine_opens_no_door_and_stops_although_it_missed_the_new_ke
         token = cluster.token()
         cluster.join(db2, db3)
         wait_for("the backup servers", lambda: open_doors(db3, db1) == open_doors(db3, db2) == LOGINS.keys())
-        session = db3.start(f"PGPASSWORD=$(cat /etc/pgherd/secrets/superuser-password) psql -h {db2.address} -U postgres -c 'select pg_sleep(600)'")
+        session = db3.start(f"host={db2.address}; {LOGINS['superuser']} -c 'select pg_sleep(600)'")
         db3.run("systemctl stop pgherd")
 
         writer = cluster.site.start_writer(cluster.dsn(machines=[db1, db2]), interval="20ms", duration="30min")
@@ -134,7 +143,8 @@ def test_clients_trust_a_cluster_that_is_rebuilt_from_its_backups_and_its_ca():
         connect = next(line for line in db1.run("pgherd init shop.yml").stdout.splitlines() if "psql" in line)
         db1.run(f"{connect} -c 'create table kept as select 42'")
         wait_for("a backup", lambda: db1.run("pgherd ctl backup"), 90, every=1)
-        kept = db1.run(f"systemctl stop pgherd; cp -r {HOME}/ca /etc/pgherd/passwords /etc/pgherd/tls/ca.crt /srv; tar -C /srv -c . | base64").stdout
+        db1.run(f"systemctl stop pgherd; cp -r {HOME}/ca /etc/pgherd/passwords /etc/pgherd/tls/ca.crt /srv")
+        kept = db1.run("tar -C /srv -c . | base64").stdout
         connect = connect.replace("/etc/pgherd/tls", "/srv").replace("/etc/pgherd", "/srv")
 
         db1.wipe()
