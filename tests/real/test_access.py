@@ -1,9 +1,12 @@
-"""Who may change something when no credentials are configured: whoever is on the member's own machine."""
+"""The REST API without credentials, and a steward with the wrong ones."""
 import json
+import pathlib
 import subprocess
 
-from herdtest import paths
+from herdtest import backed_up, paths
 from herdtest.cluster import Cluster
+from herdtest.local import kill
+from herdtest.waiting import wait_for
 
 
 def test_without_credentials_the_members_own_machine_may_change_something_and_no_other():
@@ -22,3 +25,18 @@ def test_without_credentials_the_members_own_machine_may_change_something_and_no
         assert elsewhere.returncode == 1 and "changes are accepted only from this machine" in elsewhere.stderr
     finally:
         cluster.close()
+
+
+def test_a_steward_that_began_with_another_password_gets_the_hashes_once_it_has_the_right_one():
+    with backed_up.cluster(users={"app": {}}) as herd:
+        file = pathlib.Path(herd.directory, "member-1", "agent.yml")
+        right = file.read_text()
+        file.write_text(right + "ctl: {authentication: {username: pgherd, password: outdated}}\n")
+        former = herd.stewards()
+        kill(former)
+        steward, = wait_for("a new steward", lambda: set(herd.stewards()) - set(former))
+        files = pathlib.Path(f"/proc/{steward}/fd")
+        wait_for("its watch over the file", lambda: any("inotify" in str(each.readlink()) for each in files.iterdir()), every=0.2)
+        file.write_text(right)
+        herd.configure(pgherd__users__app__connections=7)
+        wait_for("the change", lambda: herd.sql("select rolconnlimit from pg_roles where rolname = 'app'") == "7", 30)

@@ -79,6 +79,16 @@ def test_it_admits_only_its_users_and_moves_their_sessions(herd, tmp_path):
         assert further.value("select ssl from pg_stat_ssl where pid = pg_backend_pid()") == "t"
 
 
+def test_it_follows_the_settings_of_the_cluster_although_it_sees_no_hashes(herd, tmp_path):
+    herd.configure(pgherd__gateway__max_clients=1)
+    try:
+        wait_for("the agent to have it", lambda: "max_clients" in herd.get("config", "member-1"))
+        with gateway(herd, tmp_path), session(), pytest.raises(wire.ServerError, match="53300"), session():
+            pass
+    finally:
+        herd.configure(pgherd__gateway__max_clients=None)
+
+
 def test_its_key_is_good_only_for_its_own_reports(herd):
     def ask(method, path, user, body):
         request = urllib.request.Request(api_of(herd, herd.leader()) + path, json.dumps(body).encode(), method=method,

@@ -127,7 +127,7 @@ def test_up_applies_the_file_of_a_generated_password_again_only_if_it_has_change
             return verifier()
 
         def verifier():
-            return json.loads(shop.get("config"))["pgherd"]["users"]["shop"]["password"]
+            return re.search(r"SCRAM-SHA-256\S+", shop.ctl("show-config"))[0]
         (tmp_path / "new").write_text("rotated")
         shop.write_document(users={"shop": {"password_file": str(tmp_path / "new")}})
         shop.ctl("apply", "--force", shop.document)

@@ -164,7 +164,14 @@ def test_strangers_do_not_see_the_hashes_of_passwords(cluster):
     stranger = {"X-Forwarded-For": "192.0.2.1"}
     login = {"Authorization": "Basic " + base64.b64encode(f"rest:{PASSWORDS['rest']}".encode()).decode()}
     for path in ("/events", "/config"):
-        assert stored in read(path, {})
-        assert stored in read(path, {**stranger, **login})
-        assert stored[-20:] not in read(path, stranger)
-    assert leader.request("PUT", "/config", json.loads(read("/config", stranger)))[0] == 400, "it would replace the password"
+        for origin in ({}, stranger):
+            assert stored in read(path, {**origin, **login})
+            assert stored[-20:] not in read(path, origin)
+    with contextlib.closing(http.client.HTTPConnection(leader.host.address, leader.rest_port, timeout=30)) as connection:
+        connection.request("GET", "/events?hashes=required")
+        assert connection.getresponse().status == 403
+
+    edited = json.loads(read("/config", {})) | {"maximum_lag_on_failover": 4711}
+    assert leader.request("POST", "/config/check", edited)[0] == 200
+    status, written = leader.request("PUT", "/config", edited)
+    assert (status, json.loads(written)["pgherd"]["users"]["app"]["password"]) == (200, stored)

@@ -11,6 +11,7 @@
 
 #include "cluster/spec/access.h"
 #include "lib/base/text.h"
+#include "lib/json/fields.h"
 
 namespace pgherd::agent {
 namespace {
@@ -112,6 +113,13 @@ bool is_passed_on(const HttpRequest& request) {
     return std::ranges::any_of(headers, [&](const char* name) { return request.headers.contains(name); });
 }
 
+// The charm reads the configuration without a password, and a rollback runs an earlier charm beside this
+// agent. Without the hashes it would remove the users and the access rules that it does not manage itself.
+bool may_be_the_charm(const AgentConfig& config, const HttpRequest& request) {
+    return object_or_empty(config.document, "steward").contains("outer_supervisor_socket") &&
+           in_network(request.peer_address, "127.0.0.1");
+}
+
 bool on_allowlist(const AgentState& state, std::string_view address) {
     const RestApiConfig& config = state.config.restapi;
     auto matches = [&](const std::string& network) { return in_network(address, network); };
@@ -182,7 +190,8 @@ std::optional<HttpResponse> refuse_access(const AgentState& state, const HttpReq
 bool may_see_hashes(const AgentState& state, const HttpRequest& request) {
     const bool local = request.from_this_machine && !is_passed_on(request) &&
                        !comes_from_another_site(request) && !calls_a_foreign_name(state.config, request);
-    return local || !refuse_access(state, request, Caller::anyone);
+    if (local && may_be_the_charm(state.config, request)) return true;
+    return !refuse_access(state, request, local ? Caller::member : Caller::anyone);
 }
 
 bool is_own_program(const AgentState& state, const HttpRequest& request) {

@@ -29,7 +29,7 @@ std::optional<HttpResponse> refuse_access(const AgentState& state, const HttpReq
 std::string gateway_user(const AgentState& state, const HttpRequest& request);
 
 // The configuration holds hashes of passwords, with which anybody could try guesses at home. They are shown
-// to callers on this machine, and to those who may change them.
+// to those who may change them. On this machine the allowlist does not apply, because the steward needs them.
 bool may_see_hashes(const AgentState& state, const HttpRequest& request);
 
 // A steward, another member or `ctl`, for whom places are reserved. Where no credentials are configured, the

@@ -8,6 +8,7 @@
 #include "agent/brain/rest_bodies.h"
 #include "agent/health/risky_steps.h"
 #include "cluster/patroni/peer.h"
+#include "cluster/spec/hashes_apart.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 #include "lib/json/section.h"
@@ -217,6 +218,7 @@ void check_config(WriteCall call) {
     with_body(call, false, [&](JsonObject body, Reply reply) {
         if (auto refusal = refuse_to_resume(call, body.if_contains("pause")))
             return reply(std::move(*refusal));
+        keep_hidden_hashes(call.state.seen.config.document, body);
         call.commands.check_config(std::move(body), as_answer(std::move(reply)));
     });
 }

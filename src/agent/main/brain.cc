@@ -91,6 +91,10 @@ void take_kept_dynamic_config(AgentConfig& config) {
         config.bootstrap.dcs = std::move(*kept);
 }
 
+const HttpHandler kRefuseHashes = [](const HttpRequest&, std::move_only_function<void(HttpResponse)> reply) {
+    reply({403, "password hashes require admin access", "text/plain", {}});
+};
+
 const OwnRoute* own_route(const HttpRequest& request) {
     for (const OwnRoute& own : kOwnRoutes)
         if (own.route.method == request.method && own.route.path == request.path) return &own;
@@ -255,8 +259,10 @@ ServerExchangeHandler Brain::rest_api() {
         const auto& extra = agent_->state().config.restapi.http_extra_headers;
         const OwnRoute* own = own_route(request);
         if (own && own->answer == OwnAnswer::events) {
-            EventStream& stream =
-                agent::may_see_hashes(agent_->state(), request) ? event_stream_ : public_event_stream_;
+            const bool sees_hashes = agent::may_see_hashes(agent_->state(), request);
+            if (!sees_hashes && request.parameter("hashes") == "required")
+                return serve_values(std::move(exchange), kRefuseHashes, HttpServerOptions().max_body);
+            EventStream& stream = sees_hashes ? event_stream_ : public_event_stream_;
             return stream.serve(std::move(exchange), {.headers = {extra.begin(), extra.end()}},
                                 agent::is_own_program(agent_->state(), request));
         }

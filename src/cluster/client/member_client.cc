@@ -68,9 +68,9 @@ std::unique_ptr<HttpStream> MemberClient::stream(const std::string& api_url, std
                           std::move(on_end));
 }
 
-void MemberClient::follow(const std::vector<std::string>& api_urls) {
+void MemberClient::follow(const std::vector<std::string>& api_urls, std::string_view endpoint) {
     std::vector<std::string> urls;
-    for (const std::string& api_url : api_urls) urls.push_back(url_of(api_url, "events"));
+    for (const std::string& api_url : api_urls) urls.push_back(url_of(api_url, endpoint));
     events_.follow(std::move(urls), headers_);
 }
 

@@ -39,7 +39,7 @@ class MemberClient {
                                                      Done<HttpClientResponse> on_end);
 
     // Follows the events of one of these members, the best first.
-    void follow(const std::vector<std::string>& api_urls);
+    void follow(const std::vector<std::string>& api_urls, std::string_view endpoint = "events");
     EventReader& events() { return events_; }
 
   private:

@@ -1,5 +1,6 @@
 #include "cluster/spec/former_users.h"
 
+#include "cluster/spec/hashes_apart.h"
 #include "cluster/spec/relation_users.h"
 #include "cluster/spec/site_accounts.h"
 #include "lib/json/fields.h"
@@ -29,6 +30,7 @@ bool decides_its_restriction(const JsonObject& in_force, std::string_view name) 
 }  // namespace
 
 std::vector<std::string> keep_restrictions(const JsonObject& before, JsonObject& wanted) {
+    keep_hidden_hashes(before, wanted);
     keep_inherited_accounts(before, wanted);
     const JsonObject in_force = with_site_accounts(wanted);
     const JsonObject& named = object_or_empty(wanted, kFormerUsers);

@@ -19,7 +19,7 @@ inline constexpr std::string_view kFormerUsers = "former_users";
 // Everybody who writes the configuration calls this with the record as it is and as it shall be. A user who
 // leaves or becomes `absent` keeps its `from`. That ends when the user is listed again, or when `wanted` has
 // `false` for it in `former_users`. Gives the users whose restriction `wanted` had lacked. It also
-// calls keep_inherited_accounts().
+// calls keep_hidden_hashes() and keep_inherited_accounts().
 std::vector<std::string> keep_restrictions(const JsonObject& before, JsonObject& wanted);
 
 // The section `pgherd.users` of a record, completed by the restrictions of former users.

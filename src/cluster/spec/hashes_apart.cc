@@ -1,5 +1,9 @@
 #include "cluster/spec/hashes_apart.h"
 
+#include <algorithm>
+
+#include "cluster/spec/cluster_document.h"
+
 namespace pgherd {
 namespace {
 
@@ -17,12 +21,26 @@ JsonObject take_passwords_below(JsonObject& section) {
     return taken;
 }
 
+void unhide(const Json& before, Json& wanted) {
+    if (before.is_object() && wanted.is_object())
+        keep_hidden_hashes(before.get_object(), wanted.get_object());
+    if (before.is_array() && wanted.is_array())
+        for (std::size_t at = 0; at < std::min(before.get_array().size(), wanted.get_array().size()); ++at)
+            unhide(before.get_array()[at], wanted.get_array()[at]);
+    if (before.is_string() && without_hashes(to_text(before)) == to_text(wanted)) wanted = before;
+}
+
 }  // namespace
 
 JsonObject take_hashes(JsonObject& config) {
     Json* care = config.if_contains("pgherd");
     JsonObject taken = care && care->is_object() ? take_passwords_below(care->get_object()) : JsonObject{};
     return taken.empty() ? taken : JsonObject{{"pgherd", std::move(taken)}};
+}
+
+void keep_hidden_hashes(const JsonObject& before, JsonObject& wanted) {
+    for (auto& [key, value] : wanted)
+        if (const Json* former = before.if_contains(key)) unhide(*former, value);
 }
 
 }  // namespace pgherd

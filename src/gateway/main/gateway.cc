@@ -4,6 +4,7 @@
 
 #include "cluster/patroni/dynamic_config.h"
 #include "cluster/spec/cluster_document.h"
+#include "cluster/spec/hashes_apart.h"
 #include "gateway/main/reopening.h"
 #include "postgres/host/limits.h"
 
@@ -80,7 +81,8 @@ void Gateway::heard(api::Change change) {
 }
 
 void Gateway::read_configuration() {
-    const JsonObject& config = watch_.cluster().config;
+    JsonObject config = watch_.cluster().config;
+    take_hashes(config);  // They may be hidden, which would make the whole section invalid.
     if (const Result<Care> care = read_care(config)) view_.wish = care->gateway;
     if (const Result<DynamicConfig> dynamic = parse_dynamic_config(config))
         view_.policy = connection_policy(dynamic->parameters);

@@ -66,12 +66,19 @@ class Steward {
         for (std::unique_ptr<Duty>& duty : make_duties(tools_))
             duties_.push_back(std::make_unique<DutyLoop>(std::move(duty), news_, loop_.clock(), log_,
                                                          [this] { report_soon(); }));
-        agent_.follow({settings_.agent.restapi.url()});
+        follow_agent();
         run_to_the_end(loop_);
         return 0;
     }
 
   private:
+    // While the REST password changes, the agent may have another one. A stream that was opened just then
+    // would hide the hashes for as long as it lasts, so it is refused and tried again.
+    void follow_agent() {
+        agent_.follow({settings_.agent.restapi.url()}, "events?hashes=required");
+        agent_.events().retry_now();
+    }
+
     void heard(const ServerEvent& event) {
         const api::Change change = reader_.apply(event.type, event.data);
         if (change == api::Change::none) return;
@@ -161,7 +168,7 @@ class Steward {
         configured_ = settings_.agent;
         choose_certificate();
         agent_.use_credentials(settings_.agent.ctl);
-        agent_.follow({settings_.agent.restapi.url()});
+        follow_agent();
         if (begun_) news_.tell(std::make_shared<const Situation>(reader_.situation()));
     }
 

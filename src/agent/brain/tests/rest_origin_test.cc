@@ -68,6 +68,26 @@ TEST(RestOrigin, CredentialsCountUnderAnyNameAndBehindAProxy) {
     EXPECT_EQ(api.ask("POST", "/reload").status, 403);
 }
 
+TEST(RestOrigin, ALocalCallerNeedsTheCredentialsToSeeHashesButNotTheAllowlist) {
+    Api api = api_with_a_hash({});
+    api.state.config.restapi.username = "admin";
+    api.state.config.restapi.allowlist = {"10.0.0.0/8"};
+    EXPECT_FALSE(shows_the_hash(api));
+    api.headers["authorization"] = "Basic " + base64_encode("admin:");
+    EXPECT_TRUE(shows_the_hash(api));
+    api.from_this_machine = false;
+    EXPECT_FALSE(shows_the_hash(api));
+}
+
+TEST(RestOrigin, TheCharmSeesHashesFromItsOwnPod) {
+    Api api = api_with_a_hash({});
+    api.state.config.restapi.username = "admin";
+    api.state.config.document["steward"] = JsonObject{{"outer_supervisor_socket", "/charm/pebble.socket"}};
+    EXPECT_TRUE(shows_the_hash(api));
+    api.peer = "127.0.0.6";
+    EXPECT_FALSE(shows_the_hash(api)) << "a service mesh's proxy";
+}
+
 TEST(RestOrigin, AnOwnProgramHasToShowTheCredentials) {
     AgentState state = primary();
     HttpRequest request{.method = "GET"};

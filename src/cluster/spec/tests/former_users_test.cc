@@ -37,6 +37,19 @@ TEST(FormerUsers, KeepTheirRestrictionHoweverTheyLeave) {
     EXPECT_EQ(lines_after({"pgherd: {users: {a: {from: []}}}", "ttl: 30"}), "host all \"a\" all reject");
 }
 
+TEST(WrittenBack, AConfigurationKeepsTheHashesThatItsReaderHasNotSeen) {
+    const std::string stored = R"({"pgherd":{"users":{"a":{"password":"SCRAM-SHA-256$1:a$b:c"}},)"
+                               R"("databases":{"d":{"init_sql":["SELECT '$2a$x', 1"]}}}})";
+    const JsonObject before = parse_json_object(stored).value();
+    JsonObject wanted = parse_json_object(without_hashes(stored)).value();
+    JsonObject& users = wanted["pgherd"].at("users").as_object();
+    users["b"] = Json(users.at("a"));
+    keep_restrictions(before, wanted);
+    EXPECT_EQ(users.at("b").at("password"), "(hidden)") << "which is refused";
+    users.erase("b");
+    EXPECT_EQ(wanted, before);
+}
+
 TEST(FormerUsers, AreNoBusinessOfTheSteward) {
     EXPECT_EQ(to_text(record_after({"ttl: 30"})),
               R"({"ttl":30,"former_users":{"a":{"from":["10.0.0.0/8"]}}})");
