@@ -83,8 +83,8 @@ pgherd_module(NAME steward/checks DEPS lib/json lib/eventloop postgres/sql postg
   steward/policy steward/core)
 pgherd_module(NAME steward/import_plan PURE DEPS lib/json cluster/api)
 pgherd_module(NAME steward/import DEPS lib/json lib/ports lib/eventloop cluster/api postgres/sql steward/core steward/import_plan)
-pgherd_module(NAME steward/import_sql DEPS lib/json lib/eventloop cluster/api postgres/sql postgres/host steward/core steward/import_plan
-  steward/import)
+pgherd_module(NAME steward/import_sql DEPS lib/json lib/eventloop cluster/api postgres/scram postgres/sql postgres/host steward/core
+  steward/import_plan steward/import)
 pgherd_module(NAME steward/main DEPS lib/command_line lib/json lib/eventloop cluster/patroni cluster/client steward/core steward/backup
   steward/pooler steward/gateway steward/duties steward/upgrade steward/checks steward/import steward/import_sql)
 pgherd_module(NAME steward/exporter DEPS lib/command_line lib/json lib/metrics lib/ports lib/eventloop lib/http lib/process cluster/spec

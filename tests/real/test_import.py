@@ -1,8 +1,10 @@
 """`pgherd ctl import` from a plain PostgreSQL server into a cluster of `pgherd up`."""
 import contextlib
 import json
+import pathlib
 import re
 import time
+import urllib.parse
 import urllib.request
 
 import pytest
@@ -10,6 +12,7 @@ import pytest
 from herdtest import backed_up, imports, paths, programs, soaks
 from herdtest.imports import APP_PASSWORD, PASSWORD, SMALL, Source, app_dsn, application, import_words, refusal, staging, superuser_import
 from herdtest.libpq import Connection, Refused
+from herdtest.local import kill
 from herdtest.waiting import wait_for
 
 
@@ -135,9 +138,36 @@ def test_the_password_is_in_no_event_report_or_file(both_sides):
         order = next(line for line in events if b'"order"' in line)
     seen = order.decode() + herd.get("steward") + herd.ctl("logs", "-n", "1000")
     assert "import" in order.decode() and "s3cret" not in seen
-    assert not herd.files_with("s3cret", except_in=("base", "global", "pg_wal"))
+    assert "s3cret" not in herd.sql("set role pg_read_all_data; table pgherd_import.state")
+    assert not herd.files_with("s3cret")
     herd.ctl("cancel")
-    assert "s3cret" not in herd.sql("table pgherd_import.state")
+
+
+def test_an_import_continues_with_a_new_replication_password_and_a_new_steward(both_sides):
+    source, herd = both_sides
+
+    def stored():
+        return json.loads(herd.sql("table pgherd_import.state"))["source"]
+    herd.ctl("import", f"postgresql://admin:{urllib.parse.quote(PASSWORD)}@127.0.0.1:{source.port}/shop?sslmode=disable")
+    assert "s3cret" not in str(stored())
+    before = stored()
+    file = pathlib.Path(herd.directory, "member-1", "agent.yml")
+    file.write_text(file.read_text().replace(pathlib.Path(herd.directory, "replication.password").read_text().strip(), "another"))
+    herd.ctl("reload", "--force")
+    wait_for("the new key", lambda: stored() != before)
+    kill(herd.stewards())
+    source.sql("insert into log default values")
+    rows = source.sql("select count(*) from log")
+    wait_for("the row", lambda: herd.sql("select count(*) from log", database=staging(herd)) == rows, 60)
+
+
+def test_functions_that_would_run_as_a_superuser_are_named(both_sides):
+    source, herd = both_sides
+    source.sql("set role app; create function twice(int) returns int immutable language sql as 'select 2 * $1';"
+               "create function unused() returns int language sql as 'select 1';"
+               "create table doubled (n int primary key); create index on doubled (twice(n))")
+    said = " ".join(herd.ctl(*import_words(source, "--check")).split())
+    assert "runs as a superuser: public.twice(integer) (owner app)" in said and "unused" not in said
 
 
 def test_a_dropped_key_does_not_keep_the_source_from_updating(both_sides):

@@ -56,6 +56,7 @@ class ImportDuty final : public steward::Duty {
                 co_return Report{.text = "", .again = kBetweenReports};
             PGHERD_CO_CHECK(loaded);
         }
+        if (workplace_->store().has_new_key()) PGHERD_CO_CHECK(co_await ledger_.change([](Record&) {}));
         // After an error the next call could be a minute away, which is too long for an order.
         if (const Status done = co_await carry_out_orders(); !done)
             co_return Report{.text = done.error().message, .again = kBetweenReports, .trouble = true};

@@ -282,6 +282,13 @@ class RolePlanner {
         warn(kept_,
              "these roles exist in the cluster, and keep the attributes and passwords that they have there",
              "");
+        std::vector<std::string> superusers;
+        for (const auto& [name, role] : facts_.source)
+            if (plan_.created.contains(name) && !is_service_role(name) &&
+                role.attributes.contains(" SUPERUSER"))
+                superusers.push_back(name);
+        warn(superusers, "these roles become superusers of the whole cluster",
+             "Run ALTER ROLE name NOSUPERUSER on the source for those that should not.");
         warn(left_out_, "these memberships are not imported",
              "Give those that are needed in the cluster spec.");
         warn(demoted_,

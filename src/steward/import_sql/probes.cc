@@ -108,6 +108,13 @@ constexpr auto kProbes = std::to_array<Probe>({
      "Install them on all members.",
      R"(SELECT DISTINCT probin FROM pg_proc p WHERE p.oid >= 16384 AND probin IS NOT NULL AND NOT EXISTS (
           SELECT FROM pg_depend WHERE classid = 'pg_proc'::regclass AND objid = p.oid AND deptype = 'e'))"},
+    {Probe::warning, Probe::always, Probe::once, "constraints, indexes or generated columns call these functions, which the import runs as a superuser",
+     "Review them, unless you trust their owners.",
+     R"(SELECT DISTINCT format('%s (owner %s)', p.oid::regprocedure, rolname) FROM pg_depend d
+          JOIN pg_proc p ON (p.tableoid, p.oid) = (refclassid, refobjid) JOIN pg_roles r ON r.oid = proowner
+        WHERE NOT rolsuper AND (p.tableoid, p.oid) NOT IN (TABLE excluded)
+          AND (classid IN ('pg_constraint'::regclass, 'pg_class'::regclass, 'pg_statistic_ext'::regclass) OR (classid, objid) IN (
+            SELECT a.tableoid, a.oid FROM pg_attrdef a JOIN pg_attribute ON (attrelid, attnum) = (adrelid, adnum) WHERE attgenerated <> '')))"},
     {Probe::warning, Probe::always, Probe::again, "these indexes are invalid, and are left out",
      "",
      "SELECT indexrelid::regclass::text FROM pg_index JOIN relations r ON r.oid = indrelid WHERE NOT indisvalid AND relkind <> 'p'"},

@@ -31,6 +31,13 @@ TEST(Roles, ASettingStaysText) {
     EXPECT_EQ(set_clause(R"(search_path="")"), R"(SET "search_path" = '')");
 }
 
+TEST(Roles, NewSuperusersAreNamed) {
+    const RolePlan plan = plan_roles(with_cluster({{"app", {.attributes = "NOLOGIN NOSUPERUSER"}},
+                                                   {"dba", {.attributes = "NOLOGIN SUPERUSER"}},
+                                                   {"postgres", {.attributes = "LOGIN SUPERUSER"}}}));
+    EXPECT_EQ(plan.findings.back().text, "these roles become superusers of the whole cluster: dba");
+}
+
 TEST(Roles, NobodyJoinsASuperuserOrAnAgentOfTheCluster) {
     const RolePlan plan =
         plan_roles(with_cluster({{"app",
