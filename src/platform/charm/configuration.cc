@@ -169,6 +169,18 @@ void keep_limits(const Facts& facts, const ClientWishes& clients, const JsonObje
     }
 }
 
+// An empty `from` admits nobody. A UserWish cannot tell it from a missing one, which admits everybody.
+void keep_empty_restrictions(const JsonObject& live, JsonObject& wanted) {
+    const auto users_in = [](const JsonObject& config) -> const JsonObject& {
+        return object_or_empty(object_or_empty(config, "pgherd"), "users");
+    };
+    for (const auto& [name, user] : users_in(live)) {
+        const Json* from = object_or_empty(users_in(live), name).if_contains("from");
+        if (from && from->is_array() && from->get_array().empty() && users_in(wanted).contains(name))
+            wanted["pgherd"].at("users").at(name).as_object().emplace("from", *from);
+    }
+}
+
 void list_relation_users(const ClientWishes& clients, const Care& care, JsonObject& configuration) {
     UserNames names = user_names(configuration, kRelationUsers), served;
     for (const auto& [name, user] : clients.users) names.insert(name);
@@ -208,6 +220,7 @@ Result<JsonObject> wanted_configuration(const Facts& facts, const ClientWishes& 
     document.care.backup = {};
     choose_backups(facts, document.care.backup);
     JsonObject wanted = apply_document(document, live);
+    keep_empty_restrictions(live, wanted);
     if (!facts.leaving) list_relation_users(clients, document.care, wanted);
     wanted["synchronous_node_count"] = std::max(standbys, 1);
     wanted["synchronous_mode_strict"] = standbys > 0 && options.flag("synchronous_mode_strict");

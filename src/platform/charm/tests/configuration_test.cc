@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "cluster/spec/access.h"
 #include "cluster/spec/cluster_document.h"
 #include "cluster/spec/former_users.h"
 #include "cluster/spec/relation_users.h"
@@ -41,6 +42,13 @@ TEST(Configuration, KeepsTheLimitsThatAnAdministratorHasSetForARelationsUser) {
     const JsonObject live =
         wanted_configuration({.unit = "pg/0"}, {.users = {{"relation_id_7", limited}}}, {}).value();
     EXPECT_EQ(wanted_configuration({.unit = "pg/0"}, {.users = {{"relation_id_7", {}}}}, live).value(), live);
+}
+
+TEST(Configuration, KeepsARestrictionThatAdmitsNobody) {
+    const JsonObject live = parse_json_object(R"({"pgherd": {"users": {"bob": {"from": []}}}})").value();
+    const JsonObject wanted = wanted_configuration({.unit = "pg/0"}, {}, live).value();
+    EXPECT_EQ(restrictions(wanted, {}), (Restrictions{{"bob", {}}}));
+    EXPECT_EQ(wanted_configuration({.unit = "pg/0"}, {}, wanted).value(), wanted);
 }
 
 TEST(Configuration, OfALeavingUnitGivesNoUserToARelation) {
