@@ -64,9 +64,9 @@ def test_a_database_that_its_owner_has_locked_holds_up_no_other(herd):
 
 
 def test_the_function_of_an_old_dump_is_removed_if_all_may_call_it(herd):
-    herd.sql(FUNCTION, database="quiet")
-    herd.configure(pgherd__databases__quiet__extensions=["pg_trgm"])  # The steward looks now, and not within five minutes.
-    wait_for("its end", lambda: herd.sql("select to_regproc('pgherd.login')", database="quiet") == "")
+    herd.sql("create database unlisted")
+    herd.sql(FUNCTION, database="unlisted")
+    wait_for("its end", lambda: herd.sql("select to_regproc('pgherd.login')", database="unlisted") == "", 180, every=1)
 
 
 @pytest.mark.programs(pgbouncer=programs.ENDS)

@@ -120,6 +120,23 @@ SELECT (SELECT max(seqrelid) FROM batch HAVING count(*) = 200) AS last, json_bui
  (SELECT json_agg(json_build_object('kind', kind, 'name', name, 'percent', least(100, floor(100 * used))::int))
   FROM ranges WHERE 100 * used >= $1::int)) AS vitals)";
 
+// A dump of release 0.1 that is restored without privileges lets all users call this function, which reads
+// password hashes. Any database may get it, and only these visits reach all of them.
+constexpr const char* kOpenLoginFunction =
+    "SELECT FROM pg_proc WHERE oid = to_regprocedure('pgherd.login(text)') AND prosecdef AND "
+    "prosrc LIKE '%pg_authid%' AND has_function_privilege('public', oid, 'EXECUTE')";
+
+Async<void> drop_open_login_function(sql::Connection& session, Log& log, std::string database) {
+    PGHERD_CO_TRY(const sql::Table found, co_await session.query(kOpenLoginFunction, after(kVitalsTime)));
+    if (found.rows.empty()) co_return Status{};
+    PGHERD_CO_CHECK(co_await session.query("DROP FUNCTION pgherd.login(text)", after(kVitalsTime)));
+    log.warning("accounts",
+                "dropped the function pgherd.login, with which all users could read password "
+                "hashes, in database " +
+                    quote_identifier(to_utf8(database)));
+    co_return Status{};
+}
+
 // Names are in the encodings of their databases.
 template <class Vitals>
 Result<Vitals> vitals_in(const sql::Table& answer) {
@@ -154,7 +171,8 @@ Async<std::unique_ptr<sql::Connection>> enter_as_guest(const Tools& tools, std::
 }
 
 Async<care::DatabaseVitals> read_database_vitals(const Tools& tools, std::string database) {
-    PGHERD_CO_TRY(const auto session, co_await enter_as_guest(tools, std::move(database)));
+    PGHERD_CO_TRY(const auto session, co_await enter_as_guest(tools, database));
+    PGHERD_CO_CHECK(co_await drop_open_login_function(*session, tools.log, std::move(database)));
     std::vector parameters{std::to_string(care::kExhaustionWarningPercent)};
     PGHERD_CO_TRY(const sql::Table tables,
                   co_await session->query(kDatabaseVitals, parameters, after(kVitalsTime)));

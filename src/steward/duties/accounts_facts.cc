@@ -179,15 +179,11 @@ Async<care::InsideSeen> read_inside(sql::Connection& session, const std::string&
             "SELECT current_setting('server_version_num')::int / 10000 AS version, EXISTS (SELECT FROM "
             "pg_namespace WHERE nspname = 'public' AND nspowner = 10 AND has_schema_privilege('public', oid, "
             "'CREATE')) AND NOT has_database_privilege('public', current_database(), 'CONNECT') AS open, "
-            "EXISTS (SELECT FROM pg_proc WHERE oid = to_regprocedure('pgherd.login(text)') AND prosecdef AND "
-            "prosrc LIKE '%pg_authid%' "
-            "AND has_function_privilege('public', oid, 'EXECUTE')) AS hashes_are_open, "
             "EXISTS (SELECT FROM pg_db_role_setting JOIN pg_database ON oid = setdatabase WHERE datname = "
             "current_database() AND setrole = 0 AND $1 || '=pending' = ANY (setconfig)) AS awaits_init_sql",
             {std::string(care::kInitSqlPending)}, deadline));
     seen.version = static_cast<int>(parse_int(schema.at(0, "version")).value_or(0));
     seen.public_is_open = is_true(schema, 0, "open");
-    seen.hashes_are_open = is_true(schema, 0, "hashes_are_open");
     seen.awaits_init_sql = is_true(schema, 0, "awaits_init_sql");
     const care::Groups groups = care::groups_of(database);
     PGHERD_CO_TRY(seen.gaps.schemas, co_await read_gaps(session, care::schemas_query(groups), deadline));

@@ -381,8 +381,6 @@ AccountPlan plan_inside(const std::string& database, const DatabaseWish& wish, c
         plan.statements.push_back(
             {fmt::format("{} in database \"{}\"", what, database), database, std::move(sql)});
     };
-    if (seen.hashes_are_open)
-        add("drop the unprotected function pgherd.login", "DROP FUNCTION pgherd.login(text)");
     if (seen.public_is_open)
         add("transfer schema public to the database owner",
             "ALTER SCHEMA public OWNER TO pg_database_owner; REVOKE CREATE ON SCHEMA public FROM PUBLIC");

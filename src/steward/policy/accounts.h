@@ -102,8 +102,6 @@ struct InsideSeen {
     int version = 0;  // major one of the server
     // PostgreSQL 14 lets everybody create in the schema `public`. True where only invited users can connect.
     bool public_is_open = false;
-    // A dump of release 0.1 was restored without privileges, so that all may call its function pgherd.login.
-    bool hashes_are_open = false;
     bool awaits_init_sql = false;
     Gaps gaps;
 };
