@@ -96,6 +96,14 @@ def test_the_pause_is_estimated_and_a_missing_backup_is_reported(herd):
         assert text in said
 
 
+def test_a_domain_that_would_be_checked_as_the_superuser_is_named(herd):
+    herd.sql("CREATE ROLE tenant", "CREATE DOMAIN price AS int CHECK (VALUE > 0)", "ALTER DOMAIN price OWNER TO tenant")
+    herd.wait_healthy()
+    said = pgherd("ctl", "--dir", herd.directory, "upgrade", "--to", "18", "--postgres-bin", programs.postgres_bin(18), "--check",
+                  patience=upgrades.PATIENCE).stdout
+    assert 'public.price in database "postgres"' in said
+
+
 def attempt(herd):
     gated = os.path.join(herd.parent, "bin")
     if not os.path.exists(gated):

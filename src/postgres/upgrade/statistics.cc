@@ -19,6 +19,28 @@ constexpr std::uintmax_t kWorthwhile = std::uintmax_t{1} << 20;
 // pg_restore waits for locks without a limit. It gets this long, and a second for each megabyte.
 constexpr Duration kLeastPatience = std::chrono::seconds(5);
 
+constexpr std::string_view kUsersDomains =
+    "--command=SELECT DISTINCT t.oid::regtype FROM pg_constraint JOIN pg_type t ON t.oid = contypid "
+    "JOIN pg_roles r ON r.oid = typowner WHERE contype = 'c' AND NOT rolsuper LIMIT 5";
+
+// PostgreSQL checks each value of the statistics against the constraints of its domain.
+Async<void> warn_of_domains(const Job& job, const RunningServer& server) {
+    for (std::size_t database = 0; database < server.survey.databases.size(); ++database) {
+        PGHERD_CO_TRY(
+            const ChildResult result,
+            co_await job.run({job.former.path("psql"), server.login(job, database), "--no-password",
+                              "--no-psqlrc", "--tuples-only", "--no-align", std::string(kUsersDomains)}));
+        if (!result.succeeded() || trim(result.output).empty()) continue;
+        job.remark(
+            fmt::format("Warning: restoring the planner statistics evaluates the constraints of domains as "
+                        "the superuser. "
+                        "Review those that belong to other roles, such as {} in database \"{}\".",
+                        join(split(trim(result.output), '\n'), ", "), server.survey.databases[database]));
+        break;
+    }
+    co_return Status{};
+}
+
 std::string dump_file(const Job& job, std::size_t database) {
     return fmt::format("{}/{}", job.workspace.statistics(), database);
 }
@@ -37,6 +59,7 @@ Async<void> restore_database(const Job& job, const RunningServer& server, std::s
 
 Async<void> dump_statistics(const Job& job, const RunningServer& server) {
     if (job.target.major() < kFirstToTakeStatistics) co_return Status{};
+    PGHERD_CO_CHECK(co_await warn_of_domains(job, server));
     const std::string folder = job.workspace.statistics();
     const std::size_t databases = server.survey.databases.size();
     PGHERD_CO_CHECK(make_directory(job.identity, folder));
