@@ -1,5 +1,6 @@
 """The cluster spec's `pg_hba`, on every port, and logins by LDAP."""
 import contextlib
+import time
 
 import pytest
 
@@ -72,3 +73,28 @@ def test_a_rule_that_cannot_work_is_reported():
         assert "pg_hba.conf" in herd.try_ctl("status").stdout
         herd.configure(pgherd__pg_hba=["hostssl all all all cert"])
         herd.wait_report("access", "ssl_ca_file is not set")
+
+
+def warns_of(herd, words):
+    return words in " ".join(herd.ctl("status").split())
+
+
+def test_rules_that_the_pooler_or_the_gateway_cannot_apply_are_reported():
+    with backed_up.cluster(pooler=True) as herd:
+        herd.configure(postgresql__pg_hba=["local all all scram-sha-256", "host all all 127.0.0.1/32 scram-sha-256",
+                                           'host "sameuser" all all scram-sha-256'],
+                       pgherd__users__app={"from": ["samenet", "localhost", "nowhere.invalid"]})
+        for words in ("pooler bypass line 8 of pg_hba.conf", "quoted name in line 9", "pooler: nowhere.invalid, samenet"):
+            wait_for(words, lambda words=words: warns_of(herd, words), 60)
+
+        own = herd.data("own_hba.conf")
+        own.write_text("local all all scram-sha-256\nhost all all all scram-sha-256\n")
+        herd.configure(postgresql__pg_hba=None, postgresql__parameters__hba_file=str(own), pgherd__users__app={})
+        herd.ctl("restart", "--force", "shop")
+        wait_for("no warning", lambda: not herd.duty("access").get("warning") and not herd.duty("pooler").get("warning"))
+        loaded = float(herd.sql("select extract(epoch from pg_conf_load_time())"))
+        wait_for("the next second", lambda: time.time() > loaded + 1.1)
+        own.write_text(own.read_text() + "# edited\n")
+        wait_for("the warning", lambda: warns_of(herd, "edits that PostgreSQL has not loaded"))
+        herd.ctl("reload", "--force", "shop")
+        wait_for("its end", lambda: not herd.duty("access").get("warning"))

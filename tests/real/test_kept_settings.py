@@ -170,6 +170,7 @@ def test_a_certificate_of_the_configuration_is_shown_instead_of_the_members_own(
     certificate, key = make_certificate(herd, "mine")
     herd.configure(postgresql__parameters={"ssl_cert_file": certificate, "ssl_key_file": key})
     wait_until_shown(herd, certificate)
+    wait_for("the warning", lambda: "members cannot verify it" in " ".join(herd.try_ctl("status").stdout.split()))
     herd.restart()
     wait_until_shown(herd, certificate)
     assert herd.paste("connect", "-XAtwc", "select bool_and(ssl) from pg_stat_ssl") == "t"

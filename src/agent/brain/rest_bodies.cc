@@ -132,8 +132,9 @@ api::StewardReport steward_report(const AgentState& state) {
     if (state.steward_is_silent())
         report.duties.push_back({.name = std::string(api::kSilentSteward),
                                  .state = api::DutyState::failing,
-                                 .text = "the steward has stopped reporting, so no backups are being taken "
-                                         "and its other checks may be out of date"});
+                                 .text = "the steward has stopped reporting, so no backups are being taken, "
+                                         "PgBouncer may accept withdrawn passwords and addresses, and the "
+                                         "other checks may be out of date"});
     // Shown beside the duties, as no steward knows the gateways of other machines and pods.
     const Gateways& gateways = state.gateways;
     const bool expected = gateways.enabled() || !gateways.entries().empty();

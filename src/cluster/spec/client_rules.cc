@@ -176,6 +176,17 @@ Result<ClientRule> parse_client_rule(std::string_view line) {
     return rule;
 }
 
+bool quotes_a_keyword(std::string_view line) {
+    constexpr auto kDatabases = std::to_array<std::string_view>(
+        {R"("all")", R"("sameuser")", R"("samerole")", R"("samegroup")", R"("replication")"});
+    const auto fields = hba_fields(line);
+    if (!fields || fields->size() < 3 || !fields->front().front().starts_with("host")) return false;
+    return std::ranges::find_first_of((*fields)[1], kDatabases) != (*fields)[1].end() ||
+           std::ranges::any_of((*fields)[2], [](const std::string& user) {
+               return user == R"("all")" || user.starts_with("\"+");
+           });
+}
+
 std::vector<ClientRule> client_rules(const JsonObject& config) {
     Mistakes ignored;
     std::vector<std::string> lines;

@@ -37,6 +37,9 @@ struct ClientRule {
 // An error does not quote options, because a user may have put a password there.
 Result<ClientRule> parse_client_rule(std::string_view line);
 
+// Whether a line of any pg_hba.conf has a database or a user in quotes that would be a keyword without them.
+bool quotes_a_keyword(std::string_view line);
+
 // `config`: the whole record. A rule that cannot be parsed rejects everybody.
 std::vector<ClientRule> client_rules(const JsonObject& config);
 LdapWish ldap_files(const JsonObject& config);

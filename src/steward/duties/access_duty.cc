@@ -7,12 +7,22 @@
 
 #include "lib/base/files.h"
 #include "lib/base/secret_file.h"
+#include "lib/base/utf8.h"
+#include "postgres/server/rendering.h"
 
 namespace pgherd::steward {
 namespace {
 
 constexpr Duration kUntilWritten = std::chrono::seconds(3);  // the agent writes new rules at the same time
 constexpr Duration kRulesPatience = std::chrono::seconds(10);
+constexpr Duration kBetweenWarnings = std::chrono::minutes(1);
+constexpr Duration kLiftedIsShown = std::chrono::hours(24);
+
+std::string hba_path(const PostgresConfig& server, const postgres::UserSettings& wanted) {
+    if (const auto named = wanted.parameters.find("hba_file"); named != wanted.parameters.end())
+        return named->second;
+    return (server.config_dir.empty() ? server.data_dir : server.config_dir) + "/pg_hba.conf";
+}
 
 Async<void> find_client_ca(sql::Connection& session, Instant deadline) {
     PGHERD_CO_TRY(const sql::Table rules,
@@ -33,16 +43,66 @@ Async<Report> AccessDuty::attend(News& news) {
     news_ = &news;
     const SituationPtr now = news.latest();
     const Care& care = now->care;
-    files_.watch({care.ldap.bind_password_file, care.ldap.ca_file});
+    const AgentConfig& agent = tools_.settings.agent;
+    const postgres::UserSettings wanted = postgres::user_settings(agent.postgres, now->config);
+    const std::string hba_file = hba_path(agent.postgres, wanted);
+    files_.watch({care.ldap.bind_password_file, care.ldap.ca_file, hba_file});
     const bool changed = std::exchange(rules_, care.pg_hba) != care.pg_hba;
-    if (care.pg_hba.empty()) co_return Report{};
-    if (!care.ldap.bind_password_file.empty())
-        PGHERD_CO_CHECK(co_await follow_password(care.ldap.bind_password_file));
-    if (!care.ldap.ca_file.empty()) PGHERD_CO_CHECK(read_file(care.ldap.ca_file, "LDAP CA certificates"));
-    if (const api::ClusterMember* self = now->member(now->self); self && self->runs())
-        PGHERD_CO_CHECK(co_await find_rejected_rule());
-    co_return Report{.text = fmt::format("{} pg_hba rule{}", rules_.size(), rules_.size() == 1 ? "" : "s"),
-                     .again = changed ? std::optional(kUntilWritten) : std::nullopt};
+    const bool own = !wanted.hba.empty() || !postgres::is_written_here(read_file(hba_file).value_or(""));
+    const bool has_pooler = care.pooler.enabled && tools_.settings.pooler.port != 0;
+    const std::vector<std::string> lifted = lifted_users(now->config.document);
+    const api::ClusterMember* self = now->member(now->self);
+    const bool runs = self && self->runs();
+
+    Report report;
+    if (!rules_.empty()) {
+        if (!care.ldap.bind_password_file.empty())
+            PGHERD_CO_CHECK(co_await follow_password(care.ldap.bind_password_file));
+        if (!care.ldap.ca_file.empty()) PGHERD_CO_CHECK(read_file(care.ldap.ca_file, "LDAP CA certificates"));
+        if (runs) PGHERD_CO_CHECK(co_await find_rejected_rule());
+        report.text = fmt::format("{} pg_hba rule{}", rules_.size(), rules_.size() == 1 ? "" : "s");
+    }
+    bool unsettled = changed;
+    if ((!own && rules_.empty()) || (!has_pooler && !care.gateway.enabled)) {
+        hba_ = {};
+    } else if (runs) {
+        // A server that does not answer is for other checks to report.
+        const auto seen = co_await read_hba(own);
+        if (seen) hba_ = *seen;
+        unsettled = unsettled || !seen || seen->unloaded;
+    }
+    const care::Finding found =
+        care::exposures({agent, now->config.document, care, has_pooler, hba_, lifted});
+    if (!found.text.empty())
+        report = {.text = found.text, .again = kBetweenWarnings, .warning = true, .hint = found.hint};
+    if (unsettled) report.again = kUntilWritten;
+    co_return report;
+}
+
+Async<care::HbaSeen> AccessDuty::read_hba(bool own) {
+    const Instant deadline = after(kRulesPatience);
+    PGHERD_CO_TRY(const auto session, co_await tools_.connect("postgres", deadline));
+    PGHERD_CO_TRY(const sql::Table seen, co_await session->query(care::hba_query(), deadline));
+    PGHERD_CO_TRY(const std::string text, read_file(seen.at(0, "file")));
+    const Json rows = parse_json(to_utf8(seen.at(0, "rules"))).value_or(Json());
+    // The agent reloads the server whenever it changes its own file.
+    co_return care::HbaSeen{.rows = from_json_as<std::vector<care::HbaRow>>(rows),
+                            .text = text,
+                            .own = own,
+                            .unloaded = seen.at(0, "edited") == "t" && !postgres::is_written_here(text)};
+}
+
+// pgherd keeps the restriction of a user that is removed, but patronictl writes to the store itself.
+std::vector<std::string> AccessDuty::lifted_users(const JsonObject& config) {
+    if (!config.empty() && config != config_)
+        for (const std::string& name : care::removed_with_restriction(std::exchange(config_, config), config))
+            lifted_[name] = after(kLiftedIsShown);
+    std::erase_if(lifted_, [&](const auto& entry) {
+        return boottime_now() >= entry.second || care::knows_user(config, entry.first);
+    });
+    std::vector<std::string> names;
+    for (const auto& [name, until] : lifted_) names.push_back(name);
+    return names;
 }
 
 Async<void> AccessDuty::follow_password(std::string file) {

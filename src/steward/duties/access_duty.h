@@ -1,13 +1,16 @@
 // Looks after the cluster spec's `pg_hba` rules: has the agent apply a changed LDAP bind password, and
-// reports what keeps the rules from working.
+// reports what keeps the rules from working. It also warns of the protections that are not in force
+// (steward/policy/exposures.h).
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
 #include "lib/eventloop/watched_files.h"
 #include "steward/core/duty.h"
 #include "steward/core/tools.h"
+#include "steward/policy/exposures.h"
 
 namespace pgherd::steward {
 
@@ -21,11 +24,16 @@ class AccessDuty : public Duty {
   private:
     Async<void> follow_password(std::string file);
     Async<void> find_rejected_rule();
+    Async<care::HbaSeen> read_hba(bool own);
+    std::vector<std::string> lifted_users(const JsonObject& config);
 
     const Tools& tools_;
     News* news_ = nullptr;
-    std::vector<std::string> rules_;  // at the last look
-    std::string applied_;             // the stamp of the password file that the agent has been told of
+    std::vector<std::string> rules_;         // at the last look
+    std::string applied_;                    // the stamp of the password file that the agent has been told of
+    care::HbaSeen hba_;                      // when the server last answered
+    JsonObject config_;                      // at the last look
+    std::map<std::string, Instant> lifted_;  // until when each is reported
     WatchedFiles files_;
 };
 

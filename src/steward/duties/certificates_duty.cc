@@ -89,6 +89,12 @@ Async<Report> CertificatesDuty::attend(News& news) {
         PGHERD_CO_TRY(const WallTime end, end_of_valid(users.cert_file));
         report.text += fmt::format("; clients are served {} (ssl_cert_file), valid until {}", users.cert_file,
                                    until(end));
+        const auto& login = settings.agent.postgres.replication.options;
+        if (!login.contains("sslmode") || !login.at("sslmode").starts_with("verify")) {
+            report.text += "; members cannot verify it when they connect to each other";
+            report.warning = true;
+            report.hint = "Keep the members on a trusted network, or remove ssl_cert_file and ssl_key_file.";
+        }
         expiry_ = std::min(*expiry_, end);
         again = std::min(again, end);
     }

@@ -7,6 +7,7 @@
 
 #include "cluster/client/member_client.h"
 #include "lib/base/text.h"
+#include "steward/policy/finding.h"
 #include "steward/policy/pooler.h"
 #include "steward/policy/render_pgbouncer.h"
 #include "steward/pooler/pgbouncer.h"
@@ -170,11 +171,17 @@ class PoolerDuty : public Duty {
                             files_->version().number));
         const bool full = open && !pooler_.full_pool().empty();
         if (full) parts.push_back("clients are waiting for the full pool of " + pooler_.full_pool());
+        const std::set<std::string>& places = files_->unmatched_places();
+        if (!places.empty())
+            parts.push_back("these entries of `from` match no client of the pooler: " +
+                            care::abridged_list({places.begin(), places.end()}));
+        const bool warning = full || !places.empty();
+        const std::string hint = full ? kFullPoolHint : "List networks instead, or host names that resolve.";
         return {.text = join(parts, "; "),
                 .again = next_look(),
                 .trouble = trouble,
-                .warning = full,
-                .hint = full && !trouble ? kFullPoolHint : ""};
+                .warning = warning,
+                .hint = warning && !trouble ? hint : ""};
     }
 
     std::string describe(const Situation& now, std::string_view rule) const {

@@ -37,6 +37,7 @@ class PoolerFiles {
     const SessionDefaults& defaults() const { return passwords_.defaults(); }
     // What an administrator has to put right.
     std::vector<std::string> troubles() const;
+    const std::set<std::string>& unmatched_places() const { return hba_.unmatched(); }
 
     // A new password gives another login, which the primary makes at its own time. Until it has arrived in
     // this member's copy, the former one stays.

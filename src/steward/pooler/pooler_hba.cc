@@ -10,6 +10,11 @@ namespace {
 constexpr Duration kNameServer = std::chrono::seconds(5);
 constexpr Duration kNamesLast = std::chrono::minutes(1);
 
+// PostgreSQL does not take these for host names, so no name server may decide whom they admit.
+bool is_keyword_or_suffix(const std::string& place) {
+    return place == "all" || place == "samehost" || place == "samenet" || place.starts_with('.');
+}
+
 }  // namespace
 
 std::string PoolerHba::text(const JsonObject& config, const std::vector<PoolerLogin>& logins) {
@@ -19,6 +24,7 @@ std::string PoolerHba::text(const JsonObject& config, const std::vector<PoolerLo
     Restrictions users = restrictions(config, own_users);
     for (const PoolerLogin& login : logins) own_users.push_back(login.role);
     restricts_somebody_ = !users.empty() || !rules.empty();
+    unmatched_.clear();
     Addresses names;
     bool has_new_name = false;
     for (auto& [user, places] : users) {
@@ -28,6 +34,11 @@ std::string PoolerHba::text(const JsonObject& config, const std::vector<PoolerLo
                 networks.push_back(place);
                 continue;
             }
+            if (is_keyword_or_suffix(place)) {
+                unmatched_.insert(place);
+                continue;
+            }
+            if (addresses_.contains(place) && addresses_[place].empty()) unmatched_.insert(place);
             has_new_name = has_new_name || !addresses_.contains(place);
             const std::vector<std::string>& known = names[place] =
                 addresses_.contains(place) ? addresses_[place] : std::vector<std::string>();

@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,8 @@ class PoolerHba {
     std::string text(const JsonObject& config, const std::vector<PoolerLogin>& logins);
     bool awaits_first_addresses() const { return resolving_ && addresses_.empty(); }
     bool restricts_somebody() const { return restricts_somebody_; }
+    // The entries of `from` that admit nobody here.
+    const std::set<std::string>& unmatched() const { return unmatched_; }
 
   private:
     using Addresses = std::map<std::string, std::vector<std::string>>;  // of host names
@@ -38,6 +41,7 @@ class PoolerHba {
     const Tools& tools_;
     std::function<void()> changed_;
     bool restricts_somebody_ = false;
+    std::set<std::string> unmatched_;
     Addresses addresses_;
     bool resolving_ = false;
     Instant resolve_again_{};
