@@ -5,7 +5,7 @@ import os
 import shutil
 import subprocess
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from . import paths, processes
 from .etcd import Etcd
@@ -70,10 +70,10 @@ class Machine:
 
 
 @contextlib.contextmanager
-def rendered_machines() -> Iterator[list[Machine]]:
+def rendered_machines(names: Sequence[str] = MACHINES, **spec: object) -> Iterator[list[Machine]]:
     folder = tempfile.mkdtemp(prefix="pgherd-render-")
     os.chmod(folder, 0o755)
-    net = Net(["etcd", *MACHINES])
+    net = Net(["etcd", *names])
     etcd = Etcd(net["etcd"], os.path.join(folder, "etcd"))
     running: list[Machine] = []
     try:
@@ -82,15 +82,15 @@ def rendered_machines() -> Iterator[list[Machine]]:
         os.mkdir(backups)
         shutil.chown(backups, "postgres")
         with open(os.path.join(folder, "shop.yml"), "w") as file:
-            json.dump({"name": "shop", "members": 3, "parameters": {"work_mem": "16MB"}, "databases": {"shop": {"owner": "shop"}},
-                       "users": {"shop": {}}, "backup": {"full": "", "incremental": "", "repositories": {"shared": {"path": backups}}}},
-                      file)
+            json.dump({"name": "shop", "members": len(names), "parameters": {"work_mem": "16MB"}, "databases": {"shop": {"owner": "shop"}},
+                       "users": {"shop": {}}, "backup": {"full": "", "incremental": "", "repositories": {"shared": {"path": backups}}},
+                       **spec}, file)
         command = [paths.PGHERD, "render", "shop.yml", "--for", "systemd", "--etcd", etcd.endpoint, "--into", "machines"]
-        for name in MACHINES:
+        for name in names:
             command += ["--machine", f"{name}={net[name].address}"]
         for _ in range(2):  # the second time everything is there already
             subprocess.run(command, cwd=folder, check=True)
-        running += [Machine(net[name], folder) for name in MACHINES]
+        running += [Machine(net[name], folder) for name in names]
         yield running
     finally:
         for machine in running:
