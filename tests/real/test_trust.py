@@ -127,7 +127,8 @@ class World:
         here, tls = self.standby.host, pathlib.Path(self.standby.root, "etc/pgherd/tls")
         rest = pathlib.Path(self.standby.root, "etc/pgherd/secrets/restapi-password").read_text().strip()
         hashes = set(HASH.findall(self.etcdctl("get", "--prefix", "/")))
-        parties = [Party(here, self.passwords_readable_by("postgres"), (str(tls / "server.crt"), shutil.copy(tls / "server.key", self.folder))),
+        key = shutil.copy(tls / "server.key", self.folder)  # pgBackRest takes only a key that belongs to its user.
+        parties = [Party(here, self.passwords_readable_by("postgres"), (str(tls / "server.crt"), key)),
                    Party(self.outside, {rest}),
                    Party(self.outside, hashes),
                    Party(here, self.passwords_readable_by("nobody")),

@@ -33,8 +33,7 @@ Async<void> warn_of_domains(const Job& job, const RunningServer& server) {
         if (!result.succeeded() || trim(result.output).empty()) continue;
         job.remark(
             fmt::format("Warning: restoring the planner statistics evaluates the constraints of domains as "
-                        "the superuser. "
-                        "Review those that belong to other roles, such as {} in database \"{}\".",
+                        "the superuser. Review those of other roles, such as {} in database \"{}\".",
                         join(split(trim(result.output), '\n'), ", "), server.survey.databases[database]));
         break;
     }

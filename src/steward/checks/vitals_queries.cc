@@ -121,18 +121,19 @@ SELECT (SELECT max(seqrelid) FROM batch HAVING count(*) = 200) AS last, json_bui
   FROM ranges WHERE 100 * used >= $1::int)) AS vitals)";
 
 // A dump of release 0.1 that is restored without privileges lets all users call this function, which reads
-// password hashes. Any database may get it, and only these visits reach all of them.
+// password hashes. Any database may get it, and only these visits reach all of them. An import's copy is
+// left alone, because its privileges may not have arrived yet.
 constexpr const char* kOpenLoginFunction =
     "SELECT FROM pg_proc WHERE oid = to_regprocedure('pgherd.login(text)') AND prosecdef AND "
-    "prosrc LIKE '%pg_authid%' AND has_function_privilege('public', oid, 'EXECUTE')";
+    "prosrc LIKE '%pg_authid%' AND has_function_privilege('public', oid, 'EXECUTE') AND "
+    "NOT starts_with(current_database(), 'pgherd_import_')";
 
 Async<void> drop_open_login_function(sql::Connection& session, Log& log, std::string database) {
     PGHERD_CO_TRY(const sql::Table found, co_await session.query(kOpenLoginFunction, after(kVitalsTime)));
     if (found.rows.empty()) co_return Status{};
     PGHERD_CO_CHECK(co_await session.query("DROP FUNCTION pgherd.login(text)", after(kVitalsTime)));
     log.warning("accounts",
-                "dropped the function pgherd.login, with which all users could read password "
-                "hashes, in database " +
+                "dropped the function pgherd.login, which gave away password hashes, in database " +
                     quote_identifier(to_utf8(database)));
     co_return Status{};
 }

@@ -15,7 +15,7 @@ namespace {
 
 constexpr Duration kUntilWritten = std::chrono::seconds(3);  // the agent writes new rules at the same time
 constexpr Duration kRulesPatience = std::chrono::seconds(10);
-constexpr Duration kBetweenWarnings = std::chrono::minutes(1);
+constexpr Duration kBetweenHbaLooks = std::chrono::minutes(5);  // Included files are not watched.
 constexpr Duration kLiftedIsShown = std::chrono::hours(24);
 
 std::string hba_path(const PostgresConfig& server, const postgres::UserSettings& wanted) {
@@ -73,8 +73,8 @@ Async<Report> AccessDuty::attend(News& news) {
     }
     const care::Finding found =
         care::exposures({agent, now->config.document, care, has_pooler, hba_, lifted});
-    if (!found.text.empty())
-        report = {.text = found.text, .again = kBetweenWarnings, .warning = true, .hint = found.hint};
+    if (!found.text.empty()) report = {.text = found.text, .warning = true, .hint = found.hint};
+    if (hba_.own || !lifted.empty()) report.again = kBetweenHbaLooks;
     if (unsettled) report.again = kUntilWritten;
     co_return report;
 }
