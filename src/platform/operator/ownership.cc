@@ -66,7 +66,7 @@ std::optional<Finding> foreign_object(const Observed& observed, const JsonObject
     const std::string name = name_of(wanted);
     // The manifests of early releases have no labels.
     const bool takes_over =
-        is_of_pgherd(observed.stateful_set()) && !is_owned(observed.stateful_set(), observed);
+        is_of_pgherd(observed.stateful_set()) && observed.find_own(Kind::stateful_set, observed.name).empty();
     if (takes_over || observed.find(kind, name).empty() || !observed.find_own(kind, name).empty())
         return std::nullopt;
     return name_taken(kind, name);

@@ -11,6 +11,7 @@ namespace pgherd::kube_operator {
 
 inline constexpr const char* kManagedBy = "app.kubernetes.io/managed-by";
 inline constexpr const char* kManager = "pgherd-operator";
+inline constexpr const char* kFieldManager = "pgherd";  // in the managedFields of what this program writes
 // A hash of all that was applied. It tells when a field is no longer wanted.
 inline constexpr const char* kApplied = "pgherd.dev/applied";
 

@@ -98,8 +98,8 @@ Refusal check_rights(const Observed& observed, const Resource& /*resource*/) {
 Refusal check_names(const Observed& observed, const Resource& resource) {
     const bool is_new = !is_managed(observed);
     for (const JsonObject& object : kubernetes::cluster_objects({.name = observed.name}, "")) {
-        const bool is_service = kubernetes::kind_of(object) == Kind::service;
-        if (Refusal taken = foreign_object(observed, object); taken && (is_new || !is_service)) return taken;
+        if (!is_new && is_service_or_budget(object)) continue;
+        if (Refusal taken = foreign_object(observed, object)) return taken;
     }
     if (Refusal taken = foreign_record(observed)) return taken;
     return gateway_state(observed, resource).runs ? foreign_gateway_object(observed) : std::nullopt;

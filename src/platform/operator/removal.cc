@@ -35,11 +35,12 @@ Plan plan_removal(const Observed& observed) {
     // The policy may have changed while the operator was away.
     if (text_in(object_or_empty(observed.resource, "spec"), "deletionPolicy") == "Delete") {
         if (!observed.may_read(Kind::claim)) return {.pending = {missing_rights(Kind::claim)}};
-        if (!observed.stateful_set().empty()) plan.remove(Kind::stateful_set, observed.stateful_set());
-        if (observed.stateful_set().empty())
+        const JsonObject& stateful_set = observed.find_own(Kind::stateful_set, observed.name);
+        if (!stateful_set.empty()) plan.remove(Kind::stateful_set, stateful_set);
+        if (stateful_set.empty())
             for (const JsonObject* pod : observed.all(Kind::pod)) plan.remove(Kind::pod, *pod);
         // Members would write their records again.
-        if (!observed.stateful_set().empty() || !observed.all(Kind::pod).empty()) {
+        if (!stateful_set.empty() || !observed.all(Kind::pod).empty()) {
             plan.wait("Deleting", "The members are stopping.");
             return plan;
         }

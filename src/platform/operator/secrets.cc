@@ -15,6 +15,7 @@
 #include "platform/kubernetes/metadata.h"
 #include "platform/kubernetes/objects.h"
 #include "platform/kubernetes/user_secret.h"
+#include "platform/operator/ownership.h"
 #include "platform/operator/trust.h"
 #include "postgres/scram/scram.h"
 
@@ -126,6 +127,32 @@ Result<std::string> verifier_of(const Observed& observed, const std::string& use
     return scram_verifier(password, generated(observed, "salt of " + user, kSaltLength));
 }
 
+// The API server records who has written each key. So this also knows what an earlier release has added, and
+// what somebody has overwritten since.
+bool is_users_value(const Observed& observed, const JsonObject& secret, const std::string& key) {
+    const auto has_written = [&](const Json& entry) {
+        return text_in(entry.as_object(), "manager") == kFieldManager &&
+               kubernetes::section_at(entry.as_object(), {"fieldsV1", "f:data"}).contains("f:" + key);
+    };
+    return kubernetes::label_of(secret, kubernetes::kClusterLabel) != observed.name &&
+           !secret_value(secret, key).empty() &&
+           std::ranges::none_of(list_in(object_or_empty(secret, "metadata"), "managedFields"), has_written);
+}
+
+void keep_users_values(const Observed& observed, const JsonObject& secret, SecretValues& values, Plan& plan) {
+    std::vector<std::string> differing;
+    std::erase_if(values, [&](const auto& entry) {
+        if (!is_users_value(observed, secret, entry.first)) return false;
+        if (trim(secret_value(secret, entry.first)) != trim(entry.second)) differing.push_back(entry.first);
+        return true;
+    });
+    if (differing.empty()) return;
+    plan.warnings.push_back(fmt::format(
+        "The operator does not update your own values in the Secret {}, which differ from the cluster's: {}. "
+        "To have them maintained, remove these keys.",
+        kubernetes::name_of(secret), join(differing, ", ")));
+}
+
 Status plan_user(const Observed& observed, const UserSecrets& how, const std::string& user, Care& care,
                  const Care& live, Plan& plan) {
     UserWish& wish = care.users.at(user);
@@ -146,16 +173,16 @@ Status plan_user(const Observed& observed, const UserSecrets& how, const std::st
     const bool is_login = owner == user && (host.empty() || host.starts_with(observed.name + "-primary."));
     PGHERD_CHECK(check_owner(observed, secret, is_login || (is_given && source->second.secret == name)));
     PGHERD_TRY(const std::string password, password_of(observed, how, user, care, plan));
-    const bool is_stored = first_line(secret_value(secret, "password")) == password;
-    if (!is_stored && !is_given) {
+    SecretValues values = kubernetes::user_secret_values(
+        {observed.name_space, observed.name, user, password, how.ca, how.gateway}, care);
+    // The stored password keeps its line end. A program that manages this key would only write it again.
+    if (first_line(secret_value(secret, "password")) == password) values.erase("password");
+    keep_users_values(observed, secret, values, plan);
+    if (values.contains("password") && !is_given) {
         plan.wait("Applying", fmt::format("The Secret {} is being applied.", name));
     } else if (wish.password.empty() && !password.empty()) {
         PGHERD_TRY(wish.password, verifier_of(observed, user, password, live));
     }
-    SecretValues values = kubernetes::user_secret_values(
-        {observed.name_space, observed.name, user, password, how.ca, how.gateway}, care);
-    // The stored password keeps its line end. A program that manages this key would only write it again.
-    if (is_stored) values.erase("password");
     plan_values(secret, new_secret(observed, name), values, plan);
     return {};
 }

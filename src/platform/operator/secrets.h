@@ -5,6 +5,7 @@
 //
 // An existing Secret is changed only if it has the cluster's label, if the spec refers to it, or if its
 // content shows that it is meant for this cluster. One that is missing or foreign is an obstacle of the plan.
+// Without the label, a user's Secret gets the keys that it lacks, and keeps the values that others have set.
 #pragma once
 
 #include <map>

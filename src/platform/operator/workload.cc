@@ -74,10 +74,6 @@ bool needs_other_claims(const JsonObject& seen, const JsonObject& wanted) {
     return !seen.empty() && !has_all_of(&claims, claims_of(wanted));
 }
 
-bool is_service_or_budget(const JsonObject& object) {
-    return kind_of(object) == Kind::service || kind_of(object) == Kind::disruption_budget;
-}
-
 // The pods go on running, and the next StatefulSet adopts them. They get the resource as a second owner, in
 // case that is deleted in between.
 void remove_without_pods(const Observed& observed, Plan& plan) {
@@ -98,7 +94,7 @@ void take_over_fields(Kind kind, const JsonObject& seen, Plan& plan) {
     const JsonArray& managers = list_in(object_or_empty(seen, "metadata"), "managedFields");
     JsonObject fields = entry_with(managers, "manager", "kubectl-client-side-apply");
     if (fields.empty()) return;
-    fields["manager"] = "pgherd";
+    fields["manager"] = kFieldManager;
     fields["operation"] = "Apply";
     plan.patch(kind, seen, {{"metadata", JsonObject{{"managedFields", JsonArray{fields}}}}});
 }
@@ -129,6 +125,10 @@ std::vector<JsonObject> wanted_member_objects(const Observed& observed, const Re
     if (!observed.stateful_set().empty() && !needs_other_claims(observed.stateful_set(), stateful_set))
         make_section(stateful_set, {"spec"})[kClaims] = claims_of(observed.stateful_set());
     return objects;
+}
+
+bool is_service_or_budget(const JsonObject& object) {
+    return kind_of(object) == Kind::service || kind_of(object) == Kind::disruption_budget;
 }
 
 std::vector<JsonObject> wanted_services(const Observed& observed, const kubernetes::Shape& shape) {

@@ -15,6 +15,7 @@ std::vector<JsonObject> wanted_member_objects(const Observed& observed, const Re
                                               int replicas, const JsonObject& first_config);
 // The members' Services and their PodDisruptionBudget, on which no other object depends.
 std::vector<JsonObject> wanted_services(const Observed& observed, const kubernetes::Shape& shape);
+bool is_service_or_budget(const JsonObject& object);
 
 // The API server checks a changed StatefulSet, before the members are changed in any way.
 void plan_stateful_set_check(const Observed& observed, const JsonObject& wanted, Plan& plan);

@@ -116,6 +116,18 @@ struct Example : Observed {
     }
     void put_secret(const std::string& secret, const std::string& key, const std::string& value) {
         make_section(object(Kind::secret, secret), {"data"})[key] = base64_encode(value);
+        note_writer(object(Kind::secret, secret), key, "kubectl");
+    }
+    // The API server records who has last written each key of a Secret.
+    static void note_writer(JsonObject& secret, std::string_view key, std::string_view manager) {
+        const std::string field = fmt::format("f:{}", key);
+        JsonArray entries;
+        for (const Json& entry : list_in(object_or_empty(secret, "metadata"), "managedFields"))
+            if (!section_at(entry.as_object(), {"fieldsV1", "f:data"}).contains(field)) entries.push_back(entry);
+        JsonObject entry{{"manager", manager}};
+        make_section(entry, {"fieldsV1", "f:data", field});
+        entries.push_back(entry);
+        make_section(secret, {"metadata"})["managedFields"] = entries;
     }
     std::string secret(const std::string& secret_name, const std::string& key) const {
         return kubernetes::secret_value(find(Kind::secret, secret_name), key);
@@ -207,6 +219,9 @@ struct Example : Observed {
         }
         if (write.verb == Write::Verb::patch)
             merge_patch(write.kind == Kind::cluster ? resource : object(write.kind, write.name), write.body);
+        if (write.kind == Kind::secret && find_own(Kind::secret, write.name).empty())
+            for (const auto& [key, value] : object_or_empty(write.body, "data"))
+                note_writer(object(Kind::secret, write.name), key, "pgherd");
     }
 
     Plan step() {

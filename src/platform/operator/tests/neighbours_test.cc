@@ -1,5 +1,6 @@
 // A cluster among the objects of other applications, whose names it may need.
 #include "example.h"
+#include "platform/operator/status.h"
 #include "platform/operator/trust.h"
 
 namespace pgherd::kube_operator {
@@ -74,6 +75,77 @@ TEST(Neighbours, TheirSecretsAreNotChanged) {
     }
 }
 
+TEST(Neighbours, TheirValuesStayInASecretThatTheClusterShares) {
+    Example made = Example::running("users: {app: {}}");
+    const JsonObject keys = object_or_empty(made.find(Kind::secret, "shop-app"), "data");
+    for (const auto& [key, value] : keys) {
+        if (key == "username") continue;  // it would be another user's Secret
+        SCOPED_TRACE(std::string_view(key));
+        Example cluster = Example::running();
+        cluster.put_secret("shop-app", "chosen", "first");
+        cluster.put_secret("shop-app", key, "theirs");
+        cluster.change("users: {app: {passwordSecretRef: {name: shop-app, key: chosen}}}");
+        cluster.settle();
+        cluster.put_secret("shop-app", "chosen", "second");
+        cluster.settle();
+        EXPECT_EQ(cluster.secret("shop-app", key), "theirs");
+        EXPECT_TRUE(scram_accepts(cluster.verifier("app"), "second"));
+        EXPECT_TRUE(cluster.secret("shop-app", key == "uri" ? "jdbc-uri" : "uri").contains("second"));
+        const Plan plan = reconcile(cluster);
+        EXPECT_EQ(reason_of(plan), "");
+        EXPECT_TRUE(join(plan.warnings, " ").contains(fmt::format(": {}.", std::string_view(key))));
+    }
+}
+
+TEST(Neighbours, TheirPasswordStaysWhenTheSpecHasTheHashOfAnother) {
+    Example cluster = Example::running();
+    cluster.put_secret("shop-app", "username", "app");
+    cluster.put_secret("shop-app", "password", "theirs");
+    cluster.change(fmt::format("users: {{app: {{password: '{}'}}}}", *scram_verifier("another", "salt")));
+    cluster.settle();
+    EXPECT_EQ(cluster.secret("shop-app", "password"), "theirs");
+    EXPECT_EQ(reason_of(reconcile(cluster)), "");
+}
+
+// All that the operator makes for a cluster with a user, backups and a gateway.
+std::vector<ObjectId> objects_of_the_operator() {
+    Example cluster = Example::running("users: {app: {}}");
+    cluster.put_secret("s3", "k", "v");
+    cluster.change(kBackups);
+    cluster.settle();
+    std::vector<ObjectId> ids;
+    for (const auto& [id, object] : cluster.objects)
+        if (!kubernetes::label_of(object, kubernetes::kClusterLabel).empty()) ids.push_back(id);
+    return ids;
+}
+
+TEST(Neighbours, NoObjectOfTheirsIsOverwrittenOrDeletedAndTheStatusNamesIt) {
+    const std::vector<ObjectId> ids = objects_of_the_operator();
+    ASSERT_GE(ids.size(), 17U);
+    for (const auto& [kind, name] : ids)
+        for (const std::string_view start : {"new", "running", "plain manifests"}) {
+            SCOPED_TRACE(fmt::format("{} {}, {}", to_string(kind), name, start));
+            Example cluster = start == "new"       ? Example()
+                              : start == "running" ? Example::running("deletionPolicy: Delete")
+                                                   : Example::rendered("ttl: 8");
+            JsonObject theirs = kubernetes::new_object(kind, name);
+            theirs["data"] = JsonObject{{"theirs", base64_encode("value")}};
+            cluster.objects[{kind, name}] = theirs;
+            cluster.put_secret("s3", "k", "v");
+            cluster.change("{users: {app: {}}, gateway: {}, deletionPolicy: Delete}");
+            cluster.change(kBackups);
+            cluster.settle();
+            const JsonObject status{{"status", cluster_status(cluster, reconcile(cluster), std::nullopt)}};
+            const std::string told = text_in(kubernetes::condition_of(status, "Synced"), "message");
+            EXPECT_TRUE(told.contains(fmt::format("{} {} already exists", to_string(kind), name))) << told;
+            cluster.change("{users: {app: {absent: true}}, gateway: {enabled: false}, backup: null}");
+            cluster.settle();
+            make_section(cluster.resource, {"metadata"})["deletionTimestamp"] = "now";
+            cluster.settle();
+            EXPECT_EQ(cluster.find(kind, name), theirs);
+        }
+}
+
 TEST(Neighbours, NoClusterIsCreatedWhileOneOfTheirObjectsIsInTheWay) {
     for (const auto& [kind, name] : std::vector<ObjectId>{{Kind::service_account, "shop"},
                                                           {Kind::service, "shop-primary"},
@@ -88,8 +160,9 @@ TEST(Neighbours, NoClusterIsCreatedWhileOneOfTheirObjectsIsInTheWay) {
     }
 }
 
-TEST(Neighbours, TheirServiceHoldsUpNothingElseOfARunningCluster) {
+TEST(Neighbours, TheirServiceOrBudgetHoldsUpNothingElseOfARunningCluster) {
     Example cluster = Example::running();
+    cluster.objects[{Kind::disruption_budget, "shop"}] = kubernetes::new_object(Kind::disruption_budget, "shop");
     cluster.objects[{Kind::service, "shop-pooler"}] = kubernetes::new_object(Kind::service, "shop-pooler");
     cluster.change("parameters: {work_mem: 8MB}");
     const Plan plan = reconcile(cluster);
