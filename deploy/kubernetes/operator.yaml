@@ -1359,7 +1359,7 @@ spec:
               storageSize:
                 type: string
                 maxLength: 30
-                description: The size that the largest data volume claim requests.
+                description: The size that the largest data volume claim requests, or 0 while none has a volume.
               walStorageSize:
                 type: string
                 maxLength: 30

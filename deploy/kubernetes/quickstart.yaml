@@ -325,6 +325,7 @@ spec:
   ports:
   - name: postgresql
     port: 5432
+  publishNotReadyAddresses: true
 ---
 apiVersion: v1
 kind: Service

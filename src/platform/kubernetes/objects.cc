@@ -55,6 +55,14 @@ JsonObject cluster_service(const Shape& shape, const std::string& purpose, std::
     return object;
 }
 
+// Only the holder of the lock has this label, while its PostgreSQL runs. The pod's readiness would add only
+// the faults of sidecars.
+JsonObject primary_service(const Shape& shape) {
+    JsonObject object = cluster_service(shape, "primary", "primary", {{"postgresql", kPostgresPort}});
+    make_section(object, {"spec"})["publishNotReadyAddresses"] = true;
+    return object;
+}
+
 // It gives every member a name, ready or not: pg-0.pg-members.
 JsonObject members_service(const Shape& shape) {
     JsonObject object =
@@ -181,7 +189,7 @@ std::vector<JsonObject> cluster_objects(const Shape& shape, const std::string& s
     std::vector<JsonObject> objects = members_account(shape);
     objects.push_back(cluster_object(Kind::config_map, shape.name, shape.name + "-settings"));
     objects.back()["data"] = JsonObject{{kSettingsFile, settings}};
-    objects.push_back(cluster_service(shape, "primary", "primary", {{"postgresql", kPostgresPort}}));
+    objects.push_back(primary_service(shape));
     objects.push_back(cluster_service(shape, "replicas", "replica", {{"postgresql", kPostgresPort}}));
     objects.push_back(cluster_service(
         shape, "pooler", "",

@@ -52,7 +52,7 @@ cluster:
           (has(self.spec.allowUpgradeTo) && self.spec.allowUpgradeTo == self.spec.postgres)
         message: a major upgrade cannot be undone; take a backup, and set spec.allowUpgradeTo to the same version
         fieldPath: .spec.postgres
-      # A size that the StorageClass has refused can be taken back.
+      # A size that no volume has got can be taken back.
       - rule: >-
           quantity(self.spec.storage.size).compareTo(quantity(oldSelf.spec.storage.size)) >= 0 ||
           (has(oldSelf.status) && has(oldSelf.status.storageSize) &&
@@ -110,7 +110,7 @@ cluster:
           readyGateways: {type: integer, description: The number of gateway pods that are ready.}
           gatewayImage: {type: string}
           warnings: {type: array, items: {type: string}, description: What the spec allows but is probably a mistake.}
-          storageSize: {type: string, maxLength: 30, description: The size that the largest data volume claim requests.}
+          storageSize: {type: string, maxLength: 30, description: 'The size that the largest data volume claim requests, or 0 while none has a volume.'}
           walStorageSize: {type: string, maxLength: 30}
           import:
             type: object

@@ -1,5 +1,6 @@
 #include "platform/operator/health.h"
 
+#include <algorithm>
 #include <cctype>
 
 #include <fmt/format.h>
@@ -96,6 +97,19 @@ void add_if_stuck(const JsonObject& pod, std::string_view container, std::vector
         findings.push_back({text_in(waiting, "reason"), about(name, text_in(waiting, "message"))});
 }
 
+std::vector<std::string> unready_containers(const JsonObject& pod) {
+    std::vector<std::string> names;
+    for (const Json& container : list_in(object_or_empty(pod, "status"), "containerStatuses"))
+        if (!flag_in(container.as_object(), "ready")) names.push_back(text_in(container.as_object(), "name"));
+    return names;
+}
+
+Finding not_ready(const JsonObject& pod) {
+    const std::string containers = join(unready_containers(pod), ", ");
+    return {"PodNotReady", fmt::format("The pod {} is not ready{}{}.", kubernetes::name_of(pod),
+                                       containers.empty() ? "" : " because of its container ", containers)};
+}
+
 // An agent that gives up exits, and is restarted after a delay. The status keeps its error until then.
 std::optional<Finding> failed_bootstrap(const Observed& observed) {
     constexpr const char* kReason = "BootstrapFailed";
@@ -155,9 +169,7 @@ std::vector<Finding> health_findings(const Observed& observed) {
     if (!observed.problems) return {{"NoAnswer", "No member reports the state of the cluster."}};
     add_problems_in_answers(observed, findings);
     for (const JsonObject* pod : observed.all(Kind::pod))
-        if (!is_ready(*pod))
-            findings.push_back(
-                {"PodNotReady", fmt::format("The pod {} is not ready.", kubernetes::name_of(*pod))});
+        if (!is_ready(*pod)) findings.push_back(not_ready(*pod));
     return findings.empty() ? availability_findings(observed) : findings;
 }
 
@@ -169,8 +181,10 @@ std::vector<Finding> availability_findings(const Observed& observed) {
     const std::string leader = observed.leader();
     if (leader.empty()) return {{"NoLeader", "The cluster has no leader."}};
     const JsonObject& pod = observed.find(Kind::pod, leader);
-    if (!is_ready(pod) || kubernetes::label_of(pod, "role") == "replica" ||
-        kubernetes::label_of(pod, "role").empty())
+    if (kubernetes::is_being_deleted(pod) ||
+        std::ranges::count(unready_containers(pod), kubernetes::kContainer) > 0)
+        return {not_ready(pod)};
+    if (kubernetes::label_of(pod, "role") == "replica" || kubernetes::label_of(pod, "role").empty())
         return {{"PodNotReady", fmt::format("The pod {} is not in the primary's Service yet.", leader)}};
     return {};
 }

@@ -89,7 +89,7 @@ rolling::Facts Observed::rolling_facts() const {
     rolling::Facts facts =
         rolling::facts_of(cluster, parse_dynamic_config(config).value_or(DynamicConfig{}), statuses);
     for (rolling::Member& member : facts.members)
-        member.ready = member.ready && is_ready(find(Kind::pod, member.name));
+        member.ready = member.ready && (member.leads || is_ready(find(Kind::pod, member.name)));
     for (const auto& [member, told] : answers) facts.note_running(told.steward.operations(member));
     facts.expected = static_cast<std::size_t>(replicas());
     return facts;

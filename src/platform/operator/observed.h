@@ -90,7 +90,7 @@ struct Observed {
 
     // The member that holds the lock, and says itself that it runs in that role; empty = none.
     std::string leader() const;
-    // For the planner of rolling changes. A member is ready only if its pod is, too.
+    // For the planner of rolling changes. A standby is ready only if its pod is, too.
     rolling::Facts rolling_facts() const;
     bool is_whole() const;  // there is a leader, and all members are there and ready
     bool is_upgrading() const;

@@ -14,6 +14,8 @@ inline constexpr const char* kManager = "pgherd-operator";
 inline constexpr const char* kFieldManager = "pgherd";  // in the managedFields of what this program writes
 // A hash of all that was applied. It tells when a field is no longer wanted.
 inline constexpr const char* kApplied = "pgherd.dev/applied";
+// A hash of the StatefulSet's claim templates, before admission. Claims that are made from them have it too.
+inline constexpr const char* kAppliedClaims = "pgherd.dev/applied-claims";
 
 // Makes `resource` the owner of a complete object.
 void make_own(JsonObject& object, const JsonObject& resource);

@@ -88,7 +88,7 @@ struct Plan {
     }
     void remove(Kind kind, const JsonObject& object, JsonObject options = {}) {
         if (kubernetes::is_being_deleted(object)) return;
-        options["preconditions"] = JsonObject{{"uid", kubernetes::uid_of(object)}};
+        kubernetes::make_section(options, {"preconditions"})["uid"] = kubernetes::uid_of(object);
         write(Write::Verb::remove, kind, kubernetes::name_of(object), std::move(options));
     }
 };

@@ -21,6 +21,18 @@ bool mounts_hashes(const JsonObject& pod) {
                                [](const Json& source) { return source.as_object().contains("secret"); });
 }
 
+// The template's image, unless the rolling update to it has not got one member running.
+std::string image_to_keep(const Observed& observed, const std::string& of_template) {
+    const std::string leading = image_of(observed.find(Kind::pod, observed.leader()));
+    bool has_failed = false;
+    for (const JsonObject* pod : observed.all(Kind::pod)) {
+        if (is_outdated(*pod, observed.stateful_set())) continue;
+        if (observed.answers_of(kubernetes::name_of(*pod)).status.running()) return of_template;
+        has_failed = !leading.empty() && image_of(*pod) != leading;
+    }
+    return has_failed ? leading : of_template;
+}
+
 }  // namespace
 
 // Without an image in the spec, a cluster keeps the one that it has, unless that may lack the version of a
@@ -43,7 +55,7 @@ JsonObject pod_template(const Observed& observed, const Resource& resource) {
     if (shape.image.empty())
         shape.image = needs_image || former_image.empty() || observed.config.empty()
                           ? observed.images.of(std::max(postgres, running))
-                          : former_image;
+                          : image_to_keep(observed, former_image);
     choose_certificate(observed, shape);
     // A cluster of plain manifests is taken over with the mounts that it has, so that no pod restarts.
     shape.has_hashes = mounts_hashes(former);

@@ -234,6 +234,7 @@ Plan plan_changes(const Observed& observed, Resource resource) {
     plan_objects(observed, objects, plan);
     plan.append(std::move(scaling));
     if (!resource.hibernated) {
+        plan_claim_corrections(observed, resource.shape, aside);
         plan_replacements(observed, resource, plan);
         plan_maintenance(observed, resource, plan);
         plan_delivery(observed, aside);

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/rolling/planner.h"
 #include "platform/operator/events.h"
 
 namespace pgherd::kube_operator {
@@ -51,6 +52,27 @@ bool has_running_container(const JsonObject& pod) {
 bool is_out_of_service(const Observed& observed, const JsonObject& pod) {
     return !has_running_container(pod) || (!flag_in(observed.config, "pause") &&
                                            !observed.answers_of(kubernetes::name_of(pod)).status.running());
+}
+
+// The primary's pod takes no step of a rolling update while it is not ready itself, as when its sidecar
+// fails, and the disruption budget would refuse to evict a standby. The update may be the cure.
+void roll_past_unready_leader(const Observed& observed, Plan& plan) {
+    const JsonObject& leader = observed.find(Kind::pod, observed.leader());
+    if (leader.empty() || is_ready(leader) || !is_outdated(leader, observed.stateful_set())) return;
+    rolling::Facts facts = observed.rolling_facts();
+    for (const JsonObject* pod : observed.all(Kind::pod)) {
+        rolling::Member& member = facts.member(kubernetes::name_of(*pod));
+        member.leaving = kubernetes::is_being_deleted(*pod);
+        if (is_outdated(*pod, observed.stateful_set())) member.need = rolling::Need::replacement;
+    }
+    const rolling::Step step = rolling::next_step(facts);
+    if (step.action == rolling::Step::Action::switchover)
+        plan.changes.emplace_back(Call{step.member, rolling::request_for(step)});
+    // The primary's pod still replaces a standby that is not ready.
+    else if (step.acts() && (facts.member(step.member).ready || facts.member(step.member).leads))
+        plan.remove(Kind::pod, observed.find(Kind::pod, step.member));
+    else if (!step.acts())
+        plan.wait("RollingUpdate", fmt::format("The rolling update is waiting because {}.", step.text));
 }
 
 // As the StatefulSet would.
@@ -128,6 +150,7 @@ void plan_replacements(const Observed& observed, const Resource& resource, Plan&
             (leaderless && is_outdated(*pod, stateful_set) && is_out_of_service(observed, *pod)))
             plan.remove(Kind::pod, *pod);
     }
+    roll_past_unready_leader(observed, plan);
     if (observed.may_read(Kind::claim)) make_pods_behind_outdated_one(observed, plan);
     if (resource.deletes_data) remove_claims_of_former_members(observed, resource.document.members, plan);
 }

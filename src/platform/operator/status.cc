@@ -11,6 +11,7 @@
 #include "platform/operator/health.h"
 #include "platform/operator/import.h"
 #include "platform/operator/quantity.h"
+#include "platform/operator/volumes.h"
 
 namespace pgherd::kube_operator {
 namespace {
@@ -23,12 +24,16 @@ std::string as_sentence(std::string_view text) {
     return line.ends_with('.') ? line : line + ".";
 }
 
+// The resource's schema lets no size go below these.
 void add_sizes(const Observed& observed, JsonObject& status) {
-    for (const char* key : {"storageSize", "walStorageSize"})
-        if (const Json* former = observed.status().if_contains(key);
-            former && !observed.may_read(Kind::claim))
-            status[key] = *former;
+    for (const auto& [key, volume] : {std::pair{"storageSize", "storage"}, {"walStorageSize", "walStorage"}})
+        if (!observed.may_read(Kind::claim)) {
+            if (const Json* former = observed.status().if_contains(key)) status[key] = *former;
+        } else if (object_or_empty(observed.resource, "spec").contains(volume)) {
+            status[key] = "0";
+        }
     for (const JsonObject* claim : observed.all(Kind::claim)) {
+        if (is_blank_claim(*claim)) continue;
         const char* key = kubernetes::name_of(*claim).starts_with("wal-") ? "walStorageSize" : "storageSize";
         const Json size(
             text_in(kubernetes::section_at(*claim, {"spec", "resources", "requests"}), "storage"));

@@ -1,6 +1,7 @@
 #include "platform/operator/volumes.h"
 
 #include <algorithm>
+#include <array>
 
 #include <fmt/format.h>
 
@@ -13,6 +14,14 @@ namespace {
 double size_in(const JsonObject& sizes) {
     const Json* size = sizes.if_contains("storage");
     return size ? quantity_of(*size).value_or(0) : 0;
+}
+
+bool is_pending(const JsonObject& claim) {
+    return text_in(object_or_empty(claim, "status"), "phase") == "Pending";
+}
+
+std::optional<kubernetes::Volume> volume_of(const JsonObject& claim, const kubernetes::Shape& shape) {
+    return kubernetes::name_of(claim).starts_with("wal-") ? shape.wal : shape.data;
 }
 
 Finding progress_of_growth(const JsonObject& claim, const std::string& size) {
@@ -52,7 +61,7 @@ std::string how_to_start_empty(const Observed& observed) {
 void plan_growth(const Observed& observed, const kubernetes::Shape& shape, Plan& plan) {
     for (const JsonObject* claim : observed.all(Kind::claim)) {
         const std::string name = kubernetes::name_of(*claim);
-        const auto volume = name.starts_with("wal-") ? shape.wal : shape.data;
+        const auto volume = volume_of(*claim, shape);
         const JsonObject& status = object_or_empty(*claim, "status");
         const bool in_use = observed.ordinal_of(Kind::claim, name) < observed.replicas();
         if (!volume || !in_use || text_in(status, "phase") != "Bound") continue;
@@ -64,6 +73,37 @@ void plan_growth(const Observed& observed, const kubernetes::Shape& shape, Plan&
         JsonObject patch;
         kubernetes::make_section(patch, {"spec", "resources", "requests"}) = wanted;
         plan.patch(Kind::claim, *claim, std::move(patch));
+    }
+}
+
+bool is_blank_claim(const JsonObject& claim) {
+    const auto is_given = [&](const char* key) { return object_or_empty(claim, "spec").contains(key); };
+    return is_pending(claim) && !kubernetes::annotation_of(claim, kAppliedClaims).empty() &&
+           std::ranges::none_of(std::array{"volumeName", "dataSource", "dataSourceRef", "selector"},
+                                is_given);
+}
+
+void plan_claim_corrections(const Observed& observed, const kubernetes::Shape& shape, Plan& plan) {
+    const std::string current = kubernetes::annotation_of(observed.stateful_set(), kAppliedClaims);
+    if (current.empty() || kubernetes::is_being_deleted(observed.stateful_set())) return;
+    for (const JsonObject* claim : observed.all(Kind::claim)) {
+        const std::string name = kubernetes::name_of(*claim);
+        if (!is_pending(*claim) || observed.ordinal_of(Kind::claim, name) >= observed.replicas()) continue;
+        const std::string asked = text_in(object_or_empty(*claim, "spec"), "storageClassName");
+        const auto volume = volume_of(*claim, shape);
+        if (is_blank_claim(*claim)) {
+            // It may have been bound since it was observed.
+            const JsonObject unchanged{{"resourceVersion", kubernetes::version_of(*claim)}};
+            if (kubernetes::annotation_of(*claim, kAppliedClaims) != current)
+                plan.remove(Kind::claim, *claim, {{"preconditions", unchanged}});
+        } else if (volume && volume->storage_class.value_or(asked) != asked) {
+            plan.obstacles.push_back(
+                {"ClaimPending",
+                 fmt::format(
+                     "The claim {0} is waiting for a volume of the StorageClass \"{1}\", which is not "
+                     "the one in the spec. To replace it, run `kubectl delete pvc {0}`.",
+                     name, asked)});
+        }
     }
 }
 

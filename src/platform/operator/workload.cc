@@ -23,7 +23,6 @@ using kubernetes::name_of;
 using kubernetes::section_at;
 
 constexpr const char* kClaims = "volumeClaimTemplates";
-constexpr const char* kAppliedClaims = "pgherd.dev/applied-claims";  // their hash, before admission
 
 std::string hash_text(const Json& value) {
     return fmt::format("{:016x}", hash_of(to_text(sorted_keys(value))));
@@ -99,6 +98,21 @@ void take_over_fields(Kind kind, const JsonObject& seen, Plan& plan) {
     plan.patch(kind, seen, {{"metadata", JsonObject{{"managedFields", JsonArray{fields}}}}});
 }
 
+// The class of a load balancer can change only by way of another type, which keeps the Service's cluster IP.
+// One that has an address is not given up for that.
+void drop_unprovisioned_balancer(const JsonObject& seen, const JsonObject& wanted, Plan& plan) {
+    const auto spec_of = [](const JsonObject& service, const char* key) {
+        return text_in(object_or_empty(service, "spec"), key);
+    };
+    if (spec_of(seen, "type") != "LoadBalancer" ||
+        spec_of(seen, "loadBalancerClass") == spec_of(wanted, "loadBalancerClass") ||
+        !list_in(section_at(seen, {"status", "loadBalancer"}), "ingress").empty())
+        return;
+    const JsonObject spec{
+        {"type", "ClusterIP"}, {"loadBalancerClass", nullptr}, {"loadBalancerSourceRanges", nullptr}};
+    plan.patch(Kind::service, seen, {{"spec", spec}});
+}
+
 }  // namespace
 
 std::vector<JsonObject> wanted_member_objects(const Observed& observed, const Resource& resource,
@@ -121,9 +135,14 @@ std::vector<JsonObject> wanted_member_objects(const Observed& observed, const Re
                         {{kPodTemplate, to_text(pod)}, {kPodKeys, resource.pod_keys}});
         make_own(object, observed.resource);
     }
+    JsonArray& claims = make_section(stateful_set, {"spec"})[kClaims].as_array();
     // These cannot be changed, so they are sent back as they are.
     if (!observed.stateful_set().empty() && !needs_other_claims(observed.stateful_set(), stateful_set))
-        make_section(stateful_set, {"spec"})[kClaims] = claims_of(observed.stateful_set());
+        claims = claims_of(observed.stateful_set());
+    else
+        for (Json& claim : claims)
+            make_section(claim.as_object(), {"metadata", "annotations"})[kAppliedClaims] =
+                annotation_of(stateful_set, kAppliedClaims);
     return objects;
 }
 
@@ -156,7 +175,8 @@ void plan_objects(const Observed& observed, const std::vector<JsonObject>& wante
         const bool leaving = kubernetes::is_being_deleted(seen);
         if (!leaving && is_current(observed, object)) continue;
         // If the wanted object has not changed, applying it is only a repair, so the spec stays synced.
-        if (leaving || annotation_of(seen, kApplied) != annotation_of(object, kApplied))
+        const bool has_changed = annotation_of(seen, kApplied) != annotation_of(object, kApplied);
+        if (leaving || has_changed)
             plan.wait("Applying",
                       fmt::format("The {} {} is being applied.", to_string(kind), name_of(object)));
         if (leaving) continue;
@@ -165,6 +185,7 @@ void plan_objects(const Observed& observed, const std::vector<JsonObject>& wante
             continue;
         }
         take_over_fields(kind, seen, plan);
+        if (kind == Kind::service && has_changed) drop_unprovisioned_balancer(seen, object, plan);
         plan.write(Write::Verb::apply, kind, name_of(object), object);
     }
 }

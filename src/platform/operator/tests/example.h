@@ -123,7 +123,8 @@ struct Example : Observed {
         const std::string field = fmt::format("f:{}", key);
         JsonArray entries;
         for (const Json& entry : list_in(object_or_empty(secret, "metadata"), "managedFields"))
-            if (!section_at(entry.as_object(), {"fieldsV1", "f:data"}).contains(field)) entries.push_back(entry);
+            if (!section_at(entry.as_object(), {"fieldsV1", "f:data"}).contains(field))
+                entries.push_back(entry);
         JsonObject entry{{"manager", manager}};
         make_section(entry, {"fieldsV1", "f:data", field});
         entries.push_back(entry);

@@ -162,7 +162,8 @@ TEST(Neighbours, NoClusterIsCreatedWhileOneOfTheirObjectsIsInTheWay) {
 
 TEST(Neighbours, TheirServiceOrBudgetHoldsUpNothingElseOfARunningCluster) {
     Example cluster = Example::running();
-    cluster.objects[{Kind::disruption_budget, "shop"}] = kubernetes::new_object(Kind::disruption_budget, "shop");
+    cluster.objects[{Kind::disruption_budget, "shop"}] =
+        kubernetes::new_object(Kind::disruption_budget, "shop");
     cluster.objects[{Kind::service, "shop-pooler"}] = kubernetes::new_object(Kind::service, "shop-pooler");
     cluster.change("parameters: {work_mem: 8MB}");
     const Plan plan = reconcile(cluster);
