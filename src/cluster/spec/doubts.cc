@@ -101,6 +101,19 @@ void doubt_libraries(ClusterDocument& document) {
     }
 }
 
+// Whether `other` rejects the clients of `rule` that come without TLS.
+bool rejects_without_tls(const ClientRule& other, const ClientRule& rule) {
+    const auto covers = [](const std::vector<std::string>& wide, const std::vector<std::string>& names) {
+        return std::ranges::all_of(names, [&](const std::string& name) {
+            return std::ranges::count(wide, "all") + std::ranges::count(wide, name) > 0;
+        });
+    };
+    const bool is_whole_family =
+        other.address.ends_with("/0") && other.address.contains(':') == rule.address.contains(':');
+    return other.method == "reject" && other.type != "hostssl" && covers(other.databases, rule.databases) &&
+           covers(other.users, rule.users) && (is_whole_family || covers({other.address}, {rule.address}));
+}
+
 void doubt_client_rules(ClusterDocument& document) {
     const Care& care = document.care;
     const auto doubt = [&](std::size_t at, std::string_view what) {
@@ -114,8 +127,11 @@ void doubt_client_rules(ClusterDocument& document) {
             doubt(
                 at,
                 "the agents' own accounts are always admitted with their passwords, whatever the rules say");
-        const bool ends_with_reject = rules.back().method == "reject";
-        if (rule.type == "hostssl" && !rule.admits_with_password() && !care.tls.required && !ends_with_reject)
+        const bool is_closed = care.tls.required || rules.back().method == "reject" ||
+                               std::ranges::any_of(rules, [&](const ClientRule& other) {
+                                   return rejects_without_tls(other, rule);
+                               });
+        if (rule.type == "hostssl" && !rule.admits_with_password() && !is_closed)
             doubt(at,
                   "clients without TLS skip this rule and log in with a password; end the rules with reject, "
                   "or set tls.required");

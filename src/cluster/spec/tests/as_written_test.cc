@@ -122,5 +122,23 @@ TEST(SpecAsWritten, WithAccessThatCannotWorkThroughTheGatewayGetsAWarning) {
         warns("{gateway: off, users: {app: {from: [10.1.2.3]}}, pg_hba: [hostssl all app all password]}"));
 }
 
+TEST(SpecAsWritten, GetsAWarningAboutClientsWithoutTlsUnlessARuleRejectsThem) {
+    const auto warns = [](std::string_view before, std::string_view after) {
+        const std::string spec =
+            fmt::format("pg_hba: [{} hostssl shop app 10.0.0.0/8 cert, {} hostssl all all all scram-sha-256]",
+                        before, after);
+        return warnings_of(read_cluster_document(spec, "shop.yml").value()).contains("without TLS");
+    };
+    for (const char* rule : {"hostnossl all all all reject,", "hostnossl shop app 0.0.0.0/0 reject,",
+                             "host all app 10.0.0.0/8 reject,"}) {
+        EXPECT_FALSE(warns(rule, "")) << rule;
+        EXPECT_FALSE(warns("", rule)) << rule;
+    }
+    for (const char* rule : {"", "hostssl all all all reject,", "hostnossl other all all reject,",
+                             "hostnossl all eve all reject,", "hostnossl all all 192.168.0.0/16 reject,",
+                             "hostnossl all all ::/0 reject,"})
+        EXPECT_TRUE(warns("", rule)) << rule;
+}
+
 }  // namespace
 }  // namespace pgherd
