@@ -141,6 +141,10 @@ def test_the_usual_roles_cover_the_two_resources(kube, place, role, may_change):
     ("shop", "{member: 3}", 'unknown field "spec.member"'),
     ("shop", "{users: {app: {read: [shop]}}}", 'unknown field "spec.users.app.read"'),
     ("shop", "{members: 0}", "spec.members.*greater than or equal to 1"),
+    ("shop", "{databases: {postgres: {initSql: [select 1]}}}", "spec.databases.*move it to another database"),
+    ("shop", "{databases: {template1: {initSql: [select 1]}}}", "spec.databases.*reserved"),
+    ("shop", "{users: {postgres: {}}}", "spec.users.*reserved"),
+    ("shop", "{pgHba: [local all all peer]}", r"spec.pgHba\[0\].*should match.*host"),
     ("1shop", "{}", "the name .* begin with a letter"),
     ("s" * 41, "{}", "the name must consist of at most 40"),
 ])
@@ -183,7 +187,7 @@ def test_a_backup_cannot_be_changed(kube, place):
 def test_what_people_type_reaches_the_settings(kube, place, way, users):
     """Client-side apply leaves out a key without a value, so that the API server never sees it."""
     parameters = "{max_connections: 150, random_page_cost: 1.1, jit: off, work_mem: 8MB}"
-    spec = f"{{members: 1, synchronous: off, users: {users}, parameters: {parameters}}}"
+    spec = f"{{members: 1, synchronous: off, users: {users}, databases: {users.replace('app', 'postgres')}, parameters: {parameters}}}"
     for _ in range(2):
         apply(kube, place, spec, way)
         assert list(place.get(CLUSTERS, "shop")["spec"]["users"]) == ["app"]

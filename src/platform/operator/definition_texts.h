@@ -81,7 +81,17 @@ cluster:
             description: >-
               The major version of PostgreSQL. If omitted, a new cluster uses the version of the image. Raising it starts a major
               upgrade, and requires allowUpgradeTo.
+          databases:
+            x-kubernetes-validations:
+              - rule: "!('template0' in self || 'template1' in self || 'pgbouncer' in self)"
+                message: the names template0, template1 and pgbouncer are reserved by PostgreSQL or PgBouncer
+              - rule: "self[?'postgres'].?initSql.orValue([]).size() == 0"
+                message: the database postgres always exists, so its initSql would never run; move it to another database
+          pgHba: {items: {pattern: '^\s*(host|hostssl|hostnossl)\s'}}
           users:
+            x-kubernetes-validations:
+              - rule: "!('postgres' in self || 'replicator' in self || 'rewind' in self)"
+                message: the roles postgres, replicator and rewind are reserved for the agents
             additionalProperties:
               properties:
                 password: {pattern: '^SCRAM-SHA-256\$'}

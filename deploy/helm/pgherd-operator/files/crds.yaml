@@ -153,6 +153,11 @@ spec:
                     absent:
                       type: boolean
                       description: "If true, the database is dropped with all its data. Default: false."
+                x-kubernetes-validations:
+                - rule: "!('template0' in self || 'template1' in self || 'pgbouncer' in self)"
+                  message: the names template0, template1 and pgbouncer are reserved by PostgreSQL or PgBouncer
+                - rule: self[?'postgres'].?initSql.orValue([]).size() == 0
+                  message: the database postgres always exists, so its initSql would never run; move it to another database
               users:
                 type: object
                 description: Login roles, by name.
@@ -227,11 +232,15 @@ spec:
                     absent:
                       type: boolean
                       description: "If true, the user is dropped. Objects that it owns are kept. Default: false."
+                x-kubernetes-validations:
+                - rule: "!('postgres' in self || 'replicator' in self || 'rewind' in self)"
+                  message: the roles postgres, replicator and rewind are reserved for the agents
               pgHba:
                 type: array
                 description: Rules for pg_hba.conf. They follow those for pgherd's own accounts and for from, and precede the rule that admits everybody with a password.
                 items:
                   type: string
+                  pattern: "^\\s*(host|hostssl|hostnossl)\\s"
               ldap:
                 type: object
                 description: Files for the rules with the method ldap.
