@@ -1,7 +1,9 @@
 """The operator, its definitions and its chart against an API server and a controller manager, without nodes.
 
 No pod ever starts here, so these tests end where a member would have to work. The operator has only the rights of its chart."""
+import base64
 import itertools
+import json
 import os
 import pathlib
 import re
@@ -359,6 +361,36 @@ def test_a_foreign_object_of_the_clusters_name_is_left_alone(kube, place, kind, 
         ready = condition(after_a_pass(place), "Ready")
     assert (ready["status"], ready["reason"]) == ("False", "NameTaken") and f"{name} already exists and does not belong" in ready["message"]
     assert versions(place) == before
+
+
+def test_a_secret_of_the_users_keeps_its_values_and_gets_the_others(kube, place):
+    def value(key):
+        return base64.b64decode(place.get("secrets", "shop-app")["data"][key]).decode()
+
+    place.create("secrets", "shop-app", stringData={"password": "first", "uri": "theirs"})
+    place.create_cluster("shop", {"members": 1, "users": {"app": {"passwordSecretRef": {"name": "shop-app"}}}})
+    with Operator(kube, "--namespace", place.name):
+        place.wait_until_applied("shop")
+        place.merge("secrets", "shop-app", stringData={"password": "second", "dbname": "theirs"})
+        wait_for("the new password", lambda: value("jdbc-uri").endswith("password=second"), PATIENCE)
+    assert (value("uri"), value("dbname")) == ("theirs", "theirs")
+
+
+def test_what_kubernetes_cannot_change_is_corrected_while_it_has_not_been_provisioned(kube, place):
+    def spec(size, name):
+        return {"members": 1, "storage": {"size": size, "storageClassName": name},
+                "services": {"primary": {"type": "LoadBalancer", "loadBalancerClass": name, "loadBalancerSourceRanges": ["10.0.0.0/8"]}}}
+
+    def asked():
+        claim, service = place.all("persistentvolumeclaims")["data-shop-0"]["spec"], place.get("services", "shop-primary")["spec"]
+        return claim["resources"]["requests"]["storage"], claim["storageClassName"], service["loadBalancerClass"], service["clusterIP"]
+
+    place.create_cluster("shop", spec("20Ti", "wrong"))
+    with Operator(kube, "--namespace", place.name):
+        address = wait_for("a claim", asked, PATIENCE)[-1]
+        place.wait_until_applied("shop")
+        place.merge(CLUSTERS, "shop", spec=spec("20Gi", "right"))
+        wait_for("the corrections", lambda: asked() == ("20Gi", "right", "right", address), PATIENCE, hint=asked)
 
 
 def test_an_own_object_that_has_lost_its_label_is_not_foreign(kube, place):

@@ -76,6 +76,18 @@ def test_a_memory_limit_that_postgresql_cannot_start_with_can_be_taken_back(pg):
     pg.change(parameters=None)
 
 
+def test_a_failing_sidecar_leaves_the_primary_in_its_service_and_can_be_removed(pg):
+    security = {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}
+    sidecar = {"name": "side", "image": "pgherd:dev", "command": ["false"], "securityContext": security,
+               "readinessProbe": {"exec": {"command": ["false"]}}}
+    pg.patch(podTemplate={"spec": {"containers": [sidecar]}})
+    wait_for("the sidecar's name", lambda: (told := pg.condition("Healthy")) and "its container side." in told["message"], 120, hint=pg.story)
+    pg.wait_reason("Available", "Available")
+    pg.wait_route()
+    assert query_as(pg, pg.login("shop"), "select count(*) from kept") == "1000"
+    pg.change(podTemplate=None)
+
+
 def test_a_cluster_that_has_lost_its_volumes_is_recovered_under_its_name(pg, bucket):
     backup = {"repositories": {"s3": repository(pg, bucket)}}
     pg.change(backup=backup)
