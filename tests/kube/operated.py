@@ -134,11 +134,13 @@ class Operated(Pg):
         return [event["message"] for event in found["items"] if event["reason"] == reason]
 
     @contextlib.contextmanager
-    def losing_no_write(self):
-        """Writes through a Service of the test's own, which keeps its address when the resource is deleted."""
+    def losing_no_write(self, login=""):
+        """Writes through a Service of the test's own, which keeps its address when the resource is deleted.
+
+        `login` has keywords of a connection string, which replace the superuser's."""
         self.apply(json.dumps({"apiVersion": "v1", "kind": "Service", "metadata": {"name": f"{self.name}-writes"},
                                "spec": {"selector": {"cluster-name": self.name, "role": "primary"}, "ports": [{"port": 5432}]}}))
-        writer = self.writer(f"host={self.service('writes')}", duration="1800s")
+        writer = self.writer(f"host={self.service('writes')} {login}", duration="1800s")
         try:
             yield
             writer.wait_for_a_write()

@@ -198,6 +198,32 @@ def test_volumes_grow_and_services_change_without_a_restart(pg):
     assert pg.lives() == lives
 
 
+def test_a_leaked_ca_and_leaked_passwords_are_replaced_as_the_manual_says(pg):
+    def superuser(password):
+        login = pg.login("shop")
+        return query_as(pg, login | {"uri": f"postgresql://postgres:{password}@{login['host']}/postgres"}, "select 1")
+
+    def secrets():
+        return operated.secret_values(pg, "shop-passwords") | {"tls.key": operated.secret_values(pg, "shop.gateway")["tls.key"]}
+
+    old, old_login = secrets(), pg.login("shop")
+    with pg.losing_no_write(f"user=shop dbname=shop password={old_login['password']}"):
+        pg.kubectl("patch", "secret", "shop-passwords", "--type=merge", "--patch", '{"data": null}')
+        new = wait_for("new keys", lambda: (now := secrets()).keys() == old.keys() and not now.items() & old.items() and now, hint=pg.story)
+        wait_for("the new password and the new CA", lambda: superuser(new["superuser-password"]), 120, hint=pg.story)
+        pg.wait_reason("Ready")
+        lives = pg.lives()
+        pg.kubectl("rollout", "restart", "statefulset", "shop")
+        pg.wait_reason("RollingUpdate", "Synced")
+        pg.wait_reason("Ready")
+    assert not lives.items() & pg.lives().items()
+    assert old["ca.crt"] not in new["ca.crt"] and query_as(pg, old_login, "select 1") is None
+    assert superuser(old["superuser-password"]) is None
+    for pod in pg.gateway_pods().values():
+        connect(pg, "shop", pod["status"]["podIP"]).close()
+    pg.ctl("status")
+
+
 def test_a_drained_node_shows_in_the_status(pg, kube):
     leader = pg.wait_leader()
     node = pg.node_of(leader).name

@@ -31,7 +31,9 @@ Result<GatewayCertificate> renewed_if_due(const Observed& observed, GatewayCerti
     PGHERD_TRY(Authorities authorities, Authorities::read(stored_authority(observed, "ca.crt"),
                                                           stored_authority(observed, "ca.key"), "ca.crt"));
     const std::optional<Certificate> stored = first_certificate(current.pem);
-    if (stored && fits(*stored, current.key) && authorities.has_signed(*stored) &&
+    // A CA is withdrawn when its key has leaked, and the gateway's may have leaked with it.
+    const bool keeps_key = stored && fits(*stored, current.key) && authorities.has_signed(*stored);
+    if (keeps_key &&
         std::ranges::all_of(names, [&](const std::string& name) { return is_valid_for(*stored, name); })) {
         current.renewal = care::renewal(stored->valid, tls.lifetime, observed.now);
         if (current.renewal > observed.now) return current;
@@ -39,7 +41,7 @@ Result<GatewayCertificate> renewed_if_due(const Observed& observed, GatewayCerti
     authorities.choose_signer({tls.lifetime, tls.ca_lifetime}, observed.now);
     const std::optional<Signer> signer = authorities.signer();
     if (!signer) return fail("no CA can sign");
-    if (!stored || !fits(*stored, current.key)) {
+    if (!keeps_key) {
         PGHERD_TRY(current.key, make_key());
     }
     const care::Validity valid =

@@ -56,11 +56,13 @@ TEST_F(GatewayCertificates, AreRenewedAfterTwoThirdsOfTheirLifetimeWithTheSameKe
 }
 
 TEST_F(GatewayCertificates, FollowAnotherCaButSurviveOneThatCannotSign) {
-    const std::string first = pass().pem;
+    const GatewayCertificate first = pass();
     put("shop-passwords", {{"ca.crt", "damaged"}});
-    EXPECT_EQ(pass().pem, first);
+    EXPECT_EQ(pass().pem, first.pem);
     replace_ca();
-    EXPECT_NE(pass().pem, first);
+    const GatewayCertificate second = pass();
+    EXPECT_NE(second.pem, first.pem);
+    EXPECT_NE(second.key, first.key) << "whoever had the CA's key may have this one";
 }
 
 TEST_F(GatewayCertificates, OfTheUserAreOnlyCheckedForTheServicesName) {
