@@ -110,6 +110,7 @@ metadata:
   name: pg
   labels:
     pgherd.dev/cluster: pg
+    pgherd.dev/confined: "true"
     app.kubernetes.io/name: postgresql
     app.kubernetes.io/instance: pg
     app.kubernetes.io/component: database

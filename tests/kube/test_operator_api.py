@@ -421,6 +421,95 @@ def test_a_member_can_change_only_the_pods_of_its_own_cluster(kube, place):
 # --- admission and quotas --------------------------------------------------------------------------------------------------------
 
 
+def is_admitted(kube, place, user, *words, given=None):
+    """Whether a dry run of kubectl passes the chart's policies. Any other refusal is an error."""
+    try:
+        kube.kubectl(f"--namespace={place.name}", f"--as={user}", *words, "--dry-run=server", input=given and json.dumps(given))
+    except RuntimeError as refusal:
+        assert "ValidatingAdmissionPolicy 'pgherd-" in str(refusal) and "resulted in error" not in str(refusal)
+        return False
+    return True
+
+
+def test_a_member_can_write_only_the_records_of_its_own_cluster(kube, place):
+    def may(*words, given=None):
+        return is_admitted(kube, place, f"system:serviceaccount:{place.name}:shop", *words, given=given)
+
+    def record(name, cluster, **fields):
+        return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "labels": {"cluster-name": cluster}}, **fields}
+
+    for name in ("shop", "shop-eu"):
+        place.create_cluster(name, {"members": 1})
+        place.api.create(place.path("configmaps"), record(f"{name}-leader", name))
+    place.create("configmaps", "shop-pages", data={"index.html": "theirs"})
+    with Operator(kube, "--namespace", place.name):
+        wait_for("the pods", lambda: len(place.members()) == 2, PATIENCE)
+        assert "warnings" not in after_a_pass(place)["status"]
+    place.create("configmaps", "shop-sync")
+    wait_for("the policy", lambda: not may("delete", "configmap", "shop-eu-leader"), PATIENCE)
+
+    for name in ("shop-config", "shop-lease-0123456789abcdef", "shop-r-a-b-0123456789abcdef"):
+        assert may("create", "-f", "-", given=record(name, "shop")), name
+    assert may("annotate", "configmap", "shop-leader", "leader=shop-0") and may("delete", "configmap", "shop-leader")
+    assert may("label", "configmap", "shop-sync", "cluster-name=shop") and may("label", "pod", "shop-0", "role=primary")
+
+    for theirs in (record("shop-eu-sync", "shop-eu"), record("shop-eu-sync", "shop"), record("shop-config", "shop-eu"),
+                   record("shop-theme", "shop", data={"a": "b"})):
+        assert not may("create", "-f", "-", given=theirs), theirs
+    for name in ("shop-eu-leader", "shop-pages", "shop-settings"):
+        for verb, *change in (["annotate", "leader=shop-0"], ["label", "--overwrite", "cluster-name=shop"], ["delete"]):
+            assert not may(verb, "configmap", name, *change), (verb, name)
+    assert not may("patch", "configmap", "shop-leader", "--patch", '{"data": {"a": "b"}}')
+    for label in ("cluster-name=shop-eu", "pgherd.dev/gateway=shop-eu"):
+        assert not may("label", "--overwrite", "pod", "shop-0", label), label
+
+    place.merge("serviceaccounts", "shop", metadata={"labels": {"pgherd.dev/confined": None}})
+    wait_for("the rights of an earlier release", lambda: may("delete", "configmap", "shop-pages"), PATIENCE)
+    with Operator(kube, "--namespace", place.name):
+        wait_for("a warning", lambda: "pgherd.dev/confined=true" in str(place.get(CLUSTERS, "shop")["status"]), PATIENCE)
+
+
+def specs_that_reach_secrets(schema):
+    """One for each key of the definition that has Secrets in its name, or can mount them."""
+    required = dict.fromkeys(schema.get("required", []), "given")
+    entry = schema.get("additionalProperties", {})
+    for key, inner in ({"one": entry} if "properties" in entry else schema.get("properties", {})).items():
+        if key == "podTemplate":
+            yield {key: {"spec": {"volumes": [{"name": "theirs", "secret": {"secretName": "theirs"}}]}}}
+        elif "secret" in key.lower():
+            yield required | {key: {"object": {"name": "theirs", "key": "key"}, "array": [{"name": "theirs"}], "string": "theirs"}[inner["type"]]}
+        else:
+            yield from (required | {key: spec} for spec in specs_that_reach_secrets(inner))
+
+
+def test_only_those_who_may_create_pods_can_name_secrets(kube, place):
+    def may_create(user, spec):
+        resource = {"apiVersion": "pgherd.dev/v1alpha1", "kind": "PostgresCluster", "metadata": {"name": "new"}, "spec": spec}
+        return is_admitted(kube, place, user, "create", "--validate=false", "-f", "-", given=resource)
+
+    def may_change(spec):
+        return is_admitted(kube, place, "developer", "patch", "pgc", "shop", "--type=merge", "--patch", json.dumps({"spec": spec}))
+
+    for user, role in (("developer", "pgherd-edit"), ("developer", "view"), ("editor", "edit")):
+        place.create("rolebindings", role, roleRef={"kind": "ClusterRole", "name": role}, subjects=[{"kind": "User", "name": user}])
+    definition = next(yaml.safe_load_all(pathlib.Path(helm.CHART, "files", "crds.yaml").read_text()))
+    specs = list(specs_that_reach_secrets(definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]))
+    assert len(specs) >= 22
+    wait_for("the policy", lambda: not may_create("developer", specs[0]), PATIENCE)
+    assert [spec for spec in specs if may_create("developer", spec)] == []
+    assert may_create("editor", specs[0]) and may_create("developer", {"users": {"app": {}, "bare": None}, "tls": {"required": True}})
+
+    place.create("secrets", "mine", stringData={"password": "chosen"})
+    place.create_cluster("shop", {"members": 1, "superuserSecretRef": {"name": "mine"}})
+    theirs = {"superuserSecretRef": {"name": "theirs"}}
+    assert not may_change(theirs)
+    with Operator(kube, "--namespace", place.name):
+        wait_for("an image in the status", lambda: place.get(CLUSTERS, "shop")["status"]["image"], PATIENCE)
+    assert not may_change(theirs) and may_change({"members": 2}) and may_change({"superuserSecretRef": None})
+    place.merge("serviceaccounts", "shop", metadata={"labels": {"pgherd.dev/confined": None}})
+    wait_for("the rights of an earlier release", lambda: may_change(theirs), PATIENCE)
+
+
 def test_what_admission_changes_is_applied_once(kube, place):
     policies = "/apis/admissionregistration.k8s.io/v1beta1/mutatingadmissionpolic"
     changes = {"template/spec/containers/0/resources/requests/cpu": "250m",

@@ -18,6 +18,7 @@ JOBS = "--selector=pgherd.dev/cluster=shop,pgherd.dev/job=spec"
 @pytest.fixture(scope="module")
 def pg(kube, namespace, tmp_path_factory):
     operated.restrict(kube, namespace)
+    kube.apply(operated.OPERATOR, "--selector=app.kubernetes.io/component=policy")
     return Operated(kube, namespace, str(tmp_path_factory.mktemp("rendered")), "shop")
 
 
@@ -44,12 +45,14 @@ def wait_until_applied(pg):
     wait_for("the end of the Job", lambda: not spec_jobs(pg), 300, hint=lambda: job_logs(pg) + pg.story())
 
 
-def test_users_get_passwords(pg):
+def test_users_get_passwords_and_members_are_confined(pg):
     render(pg)
     wait_until_applied(pg)
     pg.wait_whole()
     pg.wait_service()
     assert query_as(pg, pg.login("shop"), "create table kept as select 1 as n") == "SELECT 1"
+    with pytest.raises(RuntimeError, match="pgherd-members"):
+        pg.kubectl(f"--as=system:serviceaccount:{pg.namespace}:shop", "delete", "configmap", "shop-settings", "--dry-run=server")
 
 
 MORE_USERS = ("users:\n", "users:\n  audit: {reads: [shop]}\n  by_hand: {}\n")

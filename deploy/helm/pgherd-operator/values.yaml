@@ -17,12 +17,16 @@ memberImages: {}
 watchNamespace: ""
 
 # Whether the operator can list Nodes and read PersistentVolumes, which belong to no namespace.
-# Without that, it does not replace a member whose volume was on a node that is gone.
+# Without that, it does not replace a member whose volume was on a node that is gone, and cannot tell whether the policies below exist.
 readNodes: true
 
 # Whether this release holds the CustomResourceDefinitions, and the roles that add the two resources to view, edit and admin.
 # Only one release per Kubernetes cluster can, so set it to false for the others. `helm uninstall` leaves the definitions and all clusters.
 crds: true
+
+# Whether the release with the definitions also holds the admission policies, on Kubernetes 1.30 or later. With them, members write
+# only the records of their own cluster, and only those who may create pods can name Secrets in a PostgresCluster.
+policies: true
 
 # A PodMonitor and alerts for the Prometheus operator, and dashboards and log rules for the sidecars of Grafana and Loki.
 monitoring:

@@ -24,7 +24,7 @@ JsonObject gateways_of(const Shape& shape) {
 }
 
 // RBAC cannot limit `list`, `watch` and `create` by name. Nor can it limit the rights on ConfigMaps, because
-// each lease is one with a random name.
+// each lease is one with a random name. The admission policy pgherd-members limits the writes instead.
 std::vector<JsonObject> members_account(const Shape& shape) {
     std::vector<std::string> pods(static_cast<std::size_t>(std::max(shape.members, shape.most_members)));
     for (std::size_t at = 0; at < pods.size(); ++at) pods[at] = fmt::format("{}-{}", shape.name, at);
@@ -41,6 +41,7 @@ std::vector<JsonObject> members_account(const Shape& shape) {
                  {"", "pods/eviction", {"create"}, pods}});
     if (!shape.account_annotations.empty())
         make_section(objects.front(), {"metadata", "annotations"}) = shape.account_annotations;
+    if (shape.confined) make_section(objects.front(), {"metadata", "labels"})[kConfinedLabel] = "true";
     return objects;
 }
 

@@ -13,6 +13,8 @@ namespace pgherd::kubernetes {
 
 inline constexpr const char* kSettingsFile = "cluster.yml";  // in the ConfigMap NAME-settings
 inline constexpr const char* kHashesFile = "hashes.yml";     // in the Secret NAME-hashes
+// With "true" on the members' ServiceAccount, the admission policies of the chart apply to the cluster.
+inline constexpr const char* kConfinedLabel = "pgherd.dev/confined";
 
 // All but the Secrets, in an order in which they can be applied. The StatefulSet is the last.
 // `settings`: what settings_file() gives.

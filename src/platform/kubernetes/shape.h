@@ -52,6 +52,7 @@ struct Shape {
     std::string name;
     int members = 3;
     int most_members = 9;  // for which the members' Role has room; 9 is the limit of the cluster spec
+    bool confined = true;  // see kConfinedLabel
     std::string image;
     std::string pull_policy = "IfNotPresent";
     JsonArray pull_secrets;

@@ -51,6 +51,7 @@ struct Observed {
     std::vector<JsonObject> gateway_pods;  // `objects` has only the members' pods
     // The kinds that the operator may not read. Their objects are absent here, whether or not they exist.
     std::set<Kind> forbidden;
+    bool has_policies = false;  // the chart's admission policies were seen
 
     std::map<std::string, Answers> answers;     // of each pod that has an address
     api::ClusterStatus cluster;                 // GET /cluster

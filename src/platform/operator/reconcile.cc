@@ -208,6 +208,7 @@ Plan plan_changes(const Observed& observed, Resource resource) {
         gateway.runs ? wanted_gateway_objects(observed, resource, image_of(template_of(objects.back())))
                      : std::vector<JsonObject>());
     report_gateway_rights(observed, resource, aside);
+    report_confinement(observed, aside);
     if (!gateway.configured) resource.document.care.gateway = {};
     Plan passwords;
     if (const Status own = plan_cluster_secret(observed, resource.superuser_password, passwords); !own)

@@ -25,6 +25,7 @@ namespace {
 using kubernetes::secret_value;
 
 constexpr std::size_t kPasswordLength = 32;
+constexpr std::size_t kShortestSafePassword = 16;  // against guessing from its hash
 constexpr std::size_t kSaltLength = 16;
 constexpr auto kClusterPasswords =
     std::to_array({"superuser-password", "replication-password", "rewind-password", "restapi-password"});
@@ -173,6 +174,11 @@ Status plan_user(const Observed& observed, const UserSecrets& how, const std::st
     const bool is_login = owner == user && (host.empty() || host.starts_with(observed.name + "-primary."));
     PGHERD_CHECK(check_owner(observed, secret, is_login || (is_given && source->second.secret == name)));
     PGHERD_TRY(const std::string password, password_of(observed, how, user, care, plan));
+    if (!password.empty() && password.size() < kShortestSafePassword)
+        plan.warnings.push_back(fmt::format(
+            "The password of the user \"{}\" is short enough to be guessed from its hash, which is "
+            "in the ConfigMap {}-config. Use at least {} random characters.",
+            user, observed.name, kShortestSafePassword));
     SecretValues values = kubernetes::user_secret_values(
         {observed.name_space, observed.name, user, password, how.ca, how.gateway}, care);
     // The stored password keeps its line end. A program that manages this key would only write it again.

@@ -113,12 +113,20 @@ void drop_unprovisioned_balancer(const JsonObject& seen, const JsonObject& wante
     plan.patch(Kind::service, seen, {{"spec", spec}});
 }
 
+// The members of an earlier release's cluster may have sidecars that rely on their Role. So the label stays
+// as it is, and is the administrator's to change.
+bool is_confined(const Observed& observed) {
+    const JsonObject& account = observed.find(Kind::service_account, observed.name);
+    return account.empty() || kubernetes::label_of(account, kubernetes::kConfinedLabel) == "true";
+}
+
 }  // namespace
 
 std::vector<JsonObject> wanted_member_objects(const Observed& observed, const Resource& resource,
                                               int replicas, const JsonObject& first_config) {
     kubernetes::Shape shape = resource.shape;
     shape.members = replicas;
+    shape.confined = is_confined(observed);
     std::vector<JsonObject> objects = kubernetes::cluster_objects(
         shape, kubernetes::settings_file(first_config, resource.document.postgres));
     std::erase_if(objects, is_service_or_budget);
@@ -155,6 +163,21 @@ std::vector<JsonObject> wanted_services(const Observed& observed, const kubernet
     std::erase_if(objects, std::not_fn(is_service_or_budget));
     for (JsonObject& object : objects) make_own(object, observed.resource);
     return objects;
+}
+
+void report_confinement(const Observed& observed, Plan& plan) {
+    constexpr std::string_view kExposure =
+        "The members can change all ConfigMaps of the namespace, and whoever may edit this resource can read "
+        "all its Secrets";
+    if (!observed.has_policies)
+        plan.warnings.push_back(
+            fmt::format("{}, unless the admission policies of the Helm chart are installed. The operator "
+                        "cannot find them.",
+                        kExposure));
+    else if (!is_confined(observed))
+        plan.warnings.push_back(
+            fmt::format("{}. To prevent that, run `kubectl label serviceaccount {} {}=true`.", kExposure,
+                        observed.name, kubernetes::kConfinedLabel));
 }
 
 void plan_stateful_set_check(const Observed& observed, const JsonObject& wanted, Plan& plan) {

@@ -17,6 +17,9 @@ std::vector<JsonObject> wanted_member_objects(const Observed& observed, const Re
 std::vector<JsonObject> wanted_services(const Observed& observed, const kubernetes::Shape& shape);
 bool is_service_or_budget(const JsonObject& object);
 
+// Warns if the admission policies do not apply to this cluster.
+void report_confinement(const Observed& observed, Plan& plan);
+
 // The API server checks a changed StatefulSet, before the members are changed in any way.
 void plan_stateful_set_check(const Observed& observed, const JsonObject& wanted, Plan& plan);
 void plan_objects(const Observed& observed, const std::vector<JsonObject>& wanted, Plan& plan);

@@ -203,6 +203,14 @@ Async<void> observe_before_start(World& world, Observed& observed) {
     co_return Status{};
 }
 
+// Without the right to read them, or before Kubernetes 1.30, they count as missing.
+asio::awaitable<bool> find_policies(World& world) {
+    const auto binding = co_await world.call(
+        {.method = "GET",
+         .path = "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings/pgherd-members"});
+    co_return binding.has_value();
+}
+
 // A CA that cannot be read is left alone: the members report it.
 void tend_authority(Observed& observed) {
     const Result<Resource> resource = read_resource(observed.resource);
@@ -265,6 +273,7 @@ Async<void> observe_cluster(World& world, Observed& observed) {
         co_return co_await read_labelled(world, Kind::secret, kubernetes::kClusterLabel, observed);
     }
     if (observed.is_stopped()) PGHERD_CO_CHECK(co_await observe_before_start(world, observed));
+    observed.has_policies = co_await find_policies(world);
     tend_authority(observed);
     PGHERD_CO_CHECK(co_await observe_gateway(world, observed));
     co_return co_await find_lost_claims(world, observed);

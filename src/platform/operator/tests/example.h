@@ -62,6 +62,7 @@ struct Example : Observed {
     explicit Example(std::string_view spec = "{}")
         : Observed{.name_space = "prod",
                    .name = "shop",
+                   .has_policies = true,
                    .authority = {{"ca.crt", "CA"}, {"ca.key", "KEY"}},
                    .gateway_certificate = {.pem = "CERTIFICATE", .key = "ITS KEY"},
                    .entropy = "first",

@@ -1,4 +1,4 @@
-// An operator that may not read some kind of object.
+// An operator that may not read some kind of object, and others that may read or write too much.
 #include "example.h"
 #include "platform/operator/gateway.h"
 #include "platform/operator/status.h"
@@ -94,6 +94,32 @@ TEST(Rights, ClaimsThatCannotBeSeenAreNotTakenForGone) {
     const Plan plan = reconcile(cluster);
     EXPECT_EQ(reason_of(plan), "Forbidden");
     EXPECT_EQ(changes_of(plan), Texts{});
+}
+
+TEST(Exposure, ANewClusterIsConfinedAndAnOlderOneIsWarned) {
+    Example cluster = Example::running();
+    const auto label = [&]() -> Json& {
+        return make_section(cluster.object(Kind::service_account, "shop"),
+                            {"metadata", "labels"})[kubernetes::kConfinedLabel];
+    };
+    EXPECT_EQ(label(), "true");
+    EXPECT_EQ(reconcile(cluster).warnings, Texts{});
+    label() = nullptr;
+    cluster.settle();
+    EXPECT_EQ(label(), nullptr);
+    EXPECT_TRUE(join(reconcile(cluster).warnings, " ").contains("kubectl label serviceaccount shop"));
+    label() = "true";
+    cluster.settle();
+    EXPECT_EQ(reconcile(cluster).warnings, Texts{});
+    cluster.has_policies = false;
+    EXPECT_TRUE(join(reconcile(cluster).warnings, " ").contains("admission policies"));
+}
+
+TEST(Exposure, APasswordThatCanBeGuessedFromItsHashGetsAWarning) {
+    Example cluster = Example::running("users: {app: {}}");
+    EXPECT_EQ(reconcile(cluster).warnings, Texts{});
+    cluster.put_secret("shop-app", "password", "summer2030");
+    EXPECT_TRUE(join(reconcile(cluster).warnings, " ").contains("ConfigMap shop-config"));
 }
 
 }  // namespace
