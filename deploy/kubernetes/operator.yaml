@@ -1702,16 +1702,20 @@ metadata:
 spec:
   # A fault in this policy must hold up neither a failover nor other applications.
   failurePolicy: Ignore
-  paramKind: {apiVersion: v1, kind: ServiceAccount}
   matchConstraints:
     resourceRules:
       - {apiGroups: [""], apiVersions: [v1], operations: [CREATE, UPDATE, DELETE], resources: [configmaps]}
       - {apiGroups: [""], apiVersions: [v1], operations: [UPDATE], resources: [pods, pods/status]}
   matchConditions:
-    - name: by-a-member
-      expression: request.userInfo.username == 'system:serviceaccount:' + params.metadata.namespace + ':' + params.metadata.name
+    # The Role of confined members names a pod that cannot exist. With their ServiceAccounts as parameters, each write would be
+    # evaluated once for every cluster of the namespace.
+    - name: by-a-confined-member
+      expression: >-
+        request.userInfo.username.startsWith('system:serviceaccount:' + request.namespace + ':') &&
+        authorizer.group('').resource('pods').subresource('eviction').namespace(request.namespace).name('pgherd:confined').check('create').allowed() &&
+        !authorizer.group('').resource('pods').subresource('eviction').namespace(request.namespace).check('create').allowed()
   variables:
-    - {name: cluster, expression: params.metadata.name}
+    - {name: cluster, expression: "request.userInfo.username.split(':')[3]"}
     - {name: versions, expression: "[oldObject, object].filter(one, one != null)"}
     - {name: scopes, expression: "variables.versions.map(one, one.metadata.?labels[?'cluster-name'].orValue(''))"}
     - {name: filled, expression: "variables.versions.map(one, has(one.data) || has(one.binaryData))"}
@@ -1751,11 +1755,10 @@ spec:
       - {apiGroups: [pgherd.dev], apiVersions: ["*"], operations: [CREATE, UPDATE], resources: [postgresclusters]}
   matchConditions:
     # A cluster has no image in its status, and no ServiceAccount, until the operator has accepted its spec.
-    - name: new-or-confined
+    - name: new-or-confined-and-may-not-create-pods
       expression: >-
-        params == null ? oldObject == null || !oldObject.?status.?image.hasValue() : params.metadata.name == object.metadata.name
-    - name: may-not-create-pods
-      expression: "!authorizer.group('').resource('pods').namespace(request.namespace).check('create').allowed()"
+        (params == null ? oldObject == null || !oldObject.?status.?image.hasValue() : params.metadata.name == object.metadata.name) &&
+        !authorizer.group('').resource('pods').namespace(request.namespace).check('create').allowed()
   variables:
     # Of the new spec and the old one: the sections, and in each the values that name Secrets or can do so.
     - name: references
@@ -1786,7 +1789,6 @@ metadata:
 spec:
   policyName: pgherd-members
   validationActions: [Deny]
-  paramRef: {selector: {matchLabels: {pgherd.dev/confined: "true"}}, parameterNotFoundAction: Allow}
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -271,6 +271,7 @@ rules:
   - pg-29
   - pg-30
   - pg-31
+  - pgherd:confined
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

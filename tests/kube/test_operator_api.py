@@ -462,10 +462,13 @@ def test_a_member_can_write_only_the_records_of_its_own_cluster(kube, place):
     assert not may("patch", "configmap", "shop-leader", "--patch", '{"data": {"a": "b"}}')
     for label in ("cluster-name=shop-eu", "pgherd.dev/gateway=shop-eu"):
         assert not may("label", "--overwrite", "pod", "shop-0", label), label
+    place.create("rolebindings", "other", roleRef={"kind": "ClusterRole", "name": "cluster-admin"},
+                 subjects=[{"kind": "ServiceAccount", "name": "other"}])
+    assert is_admitted(kube, place, f"system:serviceaccount:{place.name}:other", "delete", "configmap", "shop-pages")
 
     place.merge("serviceaccounts", "shop", metadata={"labels": {"pgherd.dev/confined": None}})
-    wait_for("the rights of an earlier release", lambda: may("delete", "configmap", "shop-pages"), PATIENCE)
     with Operator(kube, "--namespace", place.name):
+        wait_for("the rights of an earlier release", lambda: may("delete", "configmap", "shop-pages"), PATIENCE)
         wait_for("a warning", lambda: "pgherd.dev/confined=true" in str(place.get(CLUSTERS, "shop")["status"]), PATIENCE)
 
 

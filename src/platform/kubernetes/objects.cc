@@ -28,6 +28,8 @@ JsonObject gateways_of(const Shape& shape) {
 std::vector<JsonObject> members_account(const Shape& shape) {
     std::vector<std::string> pods(static_cast<std::size_t>(std::max(shape.members, shape.most_members)));
     for (std::size_t at = 0; at < pods.size(); ++at) pods[at] = fmt::format("{}-{}", shape.name, at);
+    std::vector<std::string> evicted = pods;
+    if (shape.confined) evicted.emplace_back("pgherd:confined");  // by which that policy knows the members
     std::vector<JsonObject> objects =
         account(shape.name, shape.name,
                 {// The agents' own records, and the annotations and labels of their pods.
@@ -38,7 +40,7 @@ std::vector<JsonObject> members_account(const Shape& shape) {
                  {"", "pods/status", {"patch"}, pods},
                  // The primary's pod sees a changed StatefulSet, and replaces the others before itself.
                  {"apps", "statefulsets", {"get", "list", "watch"}, {shape.name}},
-                 {"", "pods/eviction", {"create"}, pods}});
+                 {"", "pods/eviction", {"create"}, evicted}});
     if (!shape.account_annotations.empty())
         make_section(objects.front(), {"metadata", "annotations"}) = shape.account_annotations;
     if (shape.confined) make_section(objects.front(), {"metadata", "labels"})[kConfinedLabel] = "true";
