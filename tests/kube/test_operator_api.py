@@ -480,7 +480,8 @@ def specs_that_reach_secrets(schema):
         if key == "podTemplate":
             yield {key: {"spec": {"volumes": [{"name": "theirs", "secret": {"secretName": "theirs"}}]}}}
         elif "secret" in key.lower():
-            yield required | {key: {"object": {"name": "theirs", "key": "key"}, "array": [{"name": "theirs"}], "string": "theirs"}[inner["type"]]}
+            values = {"object": {"name": "theirs", "key": "key"}, "array": [{"name": "theirs"}], "string": "theirs"}
+            yield required | {key: values[inner["type"]]}
         else:
             yield from (required | {key: spec} for spec in specs_that_reach_secrets(inner))
 

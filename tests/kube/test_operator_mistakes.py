@@ -81,7 +81,7 @@ def test_a_failing_sidecar_leaves_the_primary_in_its_service_and_can_be_removed(
     sidecar = {"name": "side", "image": "pgherd:dev", "command": ["false"], "securityContext": security,
                "readinessProbe": {"exec": {"command": ["false"]}}}
     pg.patch(podTemplate={"spec": {"containers": [sidecar]}})
-    wait_for("the sidecar's name", lambda: (told := pg.condition("Healthy")) and "its container side." in told["message"], 120, hint=pg.story)
+    wait_for("the sidecar's name", lambda: "its container side." in str(pg.condition("Healthy")), 120, hint=pg.story)
     pg.wait_reason("Available", "Available")
     pg.wait_route()
     assert query_as(pg, pg.login("shop"), "select count(*) from kept") == "1000"
