@@ -37,13 +37,13 @@ PARTIES = {
 }
 # A rendered cluster has none of these.
 PARTIES_TESTED_ELSEWHERE = {
-    "Anyone with a valid token": "tests/package",
+    "Anyone with a valid token": "tests/real/test_machine_keys.py",
     "The [other site]": "tests/real/test_sites_accounts.py",
     "The Kubernetes operator": "tests/kube",
 }
 
 PORTS = {5432: "sql", 7432: "sql", 7433: "sql", 6432: "sql", 6433: "sql", 8008: "rest", 8432: "backups", 9187: "metrics", 9127: "metrics"}
-PORTS_TESTED_ELSEWHERE = dict.fromkeys((8009, 2379, 2380), "tests/package")
+PORTS_TESTED_ELSEWHERE = dict.fromkeys((8009, 2379, 2380), "tests/real/test_machine_keys.py")
 
 ROUTES = {
     "open": {"GET": """/ /primary /read-write /master /standby-leader /standby_leader /leader /replica /read-only /sync /synchronous

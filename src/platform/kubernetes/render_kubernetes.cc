@@ -32,6 +32,7 @@ constexpr std::string_view kHeading =
 # pooling). The gateway requires the operator, so the section `gateway` of the cluster spec has no effect here.
 # Each user of the cluster spec gets a Secret `{0}-USER`. The superuser's password and the CA are created on the first
 # start, in the Secret `{0}-passwords`; if you create it beforehand, its passwords are used.
+# Warning: the members can change all ConfigMaps of the namespace, unless pgherd's admission policies are installed.
 # What each part is for, and how to change it: docs/install/kubernetes.md.
 )";
 
