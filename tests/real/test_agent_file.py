@@ -10,7 +10,7 @@ import subprocess
 
 import pytest
 
-from herdtest import paths, patroni
+from herdtest import paths, patroni, witness
 from herdtest.cluster import Cluster
 from herdtest.waiting import wait_for
 
@@ -153,3 +153,36 @@ def test_names_paths_and_passwords_stay_text_through_a_clone_and_a_rewind():
         assert cluster.wait_healthy() is new
         assert old.sql("select to_regclass('lost') is null") == "t"
         assert not os.path.exists(f"{old.data_dir}.failed"), "it was cloned, not rewound"
+
+
+def test_a_watchdog_that_is_not_usable_is_reported_by_the_leader_and_by_a_standby():
+    with contextlib.closing(Cluster(store="sqlite", names="ab", user="postgres")) as cluster:
+        device = pathlib.Path(cluster.directory, "watchdog")
+
+        def configure(**watchdog):
+            for member in cluster.members:
+                with edited(member) as config:
+                    config["watchdog"] = watchdog
+
+        def status_says(text):
+            told = subprocess.run(cluster.ctl("status", "--format", "json"), capture_output=True, text=True, timeout=60, check=False)
+            rows = [row for row in json.loads(told.stdout) if row["State"] == "failing" and text in row["Text"]]
+            return told.returncode == 1 and sorted(row["Member"] for row in rows) == ["a", "b"]
+
+        def reload():
+            for member in cluster.members:
+                assert member.request("POST", "/reload")[0] == 202
+
+        configure(mode="automatic", device=str(device))
+        cluster.start()
+        wait_for("the missing device", lambda: status_says("softdog"), 15)
+        for member in cluster.members:
+            assert re.search(r"^pgherd_needs_operator\S* 1$", member.request("GET", "/metrics")[1], re.MULTILINE)
+        device.touch(0o600)
+        wait_for("the plain file", lambda: status_says("is not a watchdog"), 15)
+        configure(mode="automatic", device=f"{device}1")
+        reload()
+        wait_for("the setting that needs a restart", lambda: status_says("Restart the agent"), 15)
+        configure(mode="off")
+        reload()
+        wait_for("a status that is well", lambda: witness.status_is_well(cluster), 15)

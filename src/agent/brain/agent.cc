@@ -309,6 +309,11 @@ void Agent::schedule(std::optional<Instant> wake) {
     timer_ = ports_.clock.call_at(next, scope_.bind([this] { tick(); }));
 }
 
+void Agent::warn_of_watchdog(std::string warning) {
+    if (warning.empty()) return void(state_.troubles.erase("watchdog"));
+    if (std::exchange(state_.troubles["watchdog"], warning) != warning) ports_.log.warning("watchdog", warning);
+}
+
 void Agent::shutdown(Then done) {
     if (ending_) return;
     ending_ = ports_.clock.now();

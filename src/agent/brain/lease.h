@@ -37,6 +37,7 @@ class Lease {
     // With a watchdog device: the machine shall be reset this long before the lease ends. Negative: a quarter
     // of it, which is also the most.
     void keep_margin(Duration margin) { margin_ = margin; }
+    Duration margin() const;
     // Gets, renews and moves the lease when that is due. `renew_lock`: if this member has the lock, it is to
     // keep it.
     void tick(bool renew_lock);
@@ -108,7 +109,6 @@ class Lease {
     void renewed(Instant sent, Duration ttl);
     void arm(Instant until);
     bool initializes() const;
-    Duration margin() const;
     Duration shortest_ttl() const;
     Duration interval() const;
     Duration call_limit() const;

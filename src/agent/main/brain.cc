@@ -21,6 +21,7 @@
 #include "agent/main/routes.h"
 #include "agent/main/status_line.h"
 #include "agent/main/storyteller.h"
+#include "agent/main/watchdog_check.h"
 #include "agent/ui/page.h"
 #include "cluster/client/peer_client.h"
 #include "cluster/patroni/agent_config.h"
@@ -54,6 +55,7 @@ using namespace std::chrono_literals;
 
 constexpr Duration kStorePatience = 10s;  // at the start of a member that does not run yet
 constexpr Duration kStoreAgain = 500ms;   // between two attempts to read it then
+constexpr Duration kWatchdogAgain = 10s;  // between two inspections of a configured watchdog
 
 // A reader of a stream keeps its connection, and so does a caller that waits for GET /why or /checks.
 // All others come and go, and must find room beside them.
@@ -125,6 +127,7 @@ class Brain {
     void reload();
     void end(int code);
     void show_status();
+    void check_watchdog_at(Instant when);
     ServerExchangeHandler rest_api();
 
     AgentConfig config_;
@@ -135,6 +138,8 @@ class Brain {
     const std::string read_;  // the stamp of the files that belong to the first configuration
     std::unique_ptr<Store> store_;
     std::optional<etcd::Caretaker> etcd_;
+    std::optional<guard::WatchdogStatus> watchdog_;  // as the guard has last reported it
+    Timer watchdog_timer_;
     std::shared_ptr<postgres::LocalPostgres> postgres_;
     agent::Events events_{fmt::format("{:x}", loop_.random().next())};
     EventStream event_stream_{[this](std::string& last_id) { return events_.next(last_id); }};
@@ -169,6 +174,7 @@ int Brain::run() {
     }
     agent_->start();
     postgres_->ready();
+    check_watchdog_at(loop_.clock().now());
     files_.watch(files_of(config_));
     if (file_stamp(files_of(config_)) != read_) reload();
     loop_.run();
@@ -183,6 +189,9 @@ Status Brain::prepare() {
     if (config_.store.kind == StoreKind::etcd) etcd_.emplace(loop_, config_.store, log_);
     const Upstream upstream = found_upstream(config_.postgres);
     PGHERD_TRY(auto guard, guard::Client::from_environment());
+    guard.on_status([this](const guard::GuardStatus& status) {
+        if (std::exchange(watchdog_, status.watchdog) != status.watchdog) check_watchdog_at(loop_.clock().now());
+    });
     PGHERD_TRY(postgres_, postgres::LocalPostgres::create(loop_, config_, std::move(guard), log_));
     if (!postgres_runs())
         PGHERD_CHECK(check_store());
@@ -278,6 +287,15 @@ void Brain::show_status() {
     status_timer_ = loop_.clock().call_at(loop_.clock().now() + 100ms, [this] {
         status_due_ = false;
         report_status(status_line(agent_->state()));
+    });
+}
+
+void Brain::check_watchdog_at(Instant when) {
+    watchdog_timer_ = loop_.clock().call_at(when, [this] {
+        if (!agent_ || !watchdog_) return;
+        agent_->warn_of_watchdog(watchdog_trouble(config_.watchdog, *watchdog_, agent_->time_as_primary()));
+        if (config_.watchdog.mode != WatchdogConfig::Mode::off)
+            check_watchdog_at(loop_.clock().now() + kWatchdogAgain);
     });
 }
 
@@ -387,6 +405,7 @@ void Brain::reload() {
     checker_.use_credentials(config->ctl);
     postgres_->reconfigure(*config);
     agent_->reload(std::move(*config));
+    check_watchdog_at(loop_.clock().now());
 }
 
 void Brain::end(int code) {

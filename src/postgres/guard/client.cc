@@ -37,7 +37,7 @@ Client::~Client() {
     if (fd_ >= 0) ::close(fd_);
 }
 
-Client::Client(Client&& other) noexcept : fd_(std::exchange(other.fd_, -1)), sequence_(other.sequence_) {}
+Client::Client(Client&& other) noexcept : fd_(std::exchange(other.fd_, -1)), sequence_(other.sequence_), tell_(std::move(other.tell_)) {}
 
 Result<Client> Client::from_environment() {
     const char* text = std::getenv(kFdVariable);
@@ -136,6 +136,7 @@ Result<std::optional<Report>> Client::receive() {
     if (size != sizeof report || report.version != kProtocolVersion)
         return fail(ErrorCode::invalid, "the guard is running a different version: restart the whole agent");
     report.text[kTextSize - 1] = '\0';
+    if (tell_) tell_(report.status);
     return std::optional<Report>{report};
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -37,6 +38,8 @@ class Client {
     static Result<Client> from_environment();
 
     int fd() const { return fd_; }
+    // `tell` is called with each report that is received.
+    void on_status(std::function<void(const GuardStatus&)> tell) { tell_ = std::move(tell); }
 
     // Each returns the sequence number that its acknowledgement will have.
     Result<std::uint32_t> status();
@@ -61,6 +64,7 @@ class Client {
 
     int fd_ = -1;
     std::uint32_t sequence_ = 0;
+    std::function<void(const GuardStatus&)> tell_;
 };
 
 // The acknowledgement as a Status: `conflict` if the state of the guard forbids the order, `invalid`, or

@@ -455,7 +455,8 @@ GuardStatus Guard::status() const {
             .last_exit = postmaster_.last_exit(),
             .exits = exits_,
             .fenced = fenced_,
-            .adopted = postmaster_.adopted()};
+            .adopted = postmaster_.adopted(),
+            .watchdog = watchdog_.status()};
 }
 
 void Guard::tell(ReportType type, std::string_view text) {

@@ -16,7 +16,7 @@
 
 namespace pgherd::guard {
 
-inline constexpr std::uint32_t kProtocolVersion = 1;
+inline constexpr std::uint32_t kProtocolVersion = 2;
 inline constexpr std::size_t kBlobSize = 48 * 1024;
 inline constexpr std::size_t kMaxGroups = 32;
 inline constexpr std::size_t kTextSize = 200;
@@ -69,6 +69,14 @@ enum class PostmasterPhase : std::uint32_t {
     draining,  // the postmaster is dead, processes of it are still being ended
 };
 
+// Only a member with a deadline opens its watchdog, so a standby has nothing to report but the device.
+struct WatchdogStatus {
+    char device[kTextSize] = {};   // as the guard was started with it; empty: the watchdog is off
+    std::uint32_t open = 0;        // the guard holds the device
+    char failure[kTextSize] = {};  // why the latest deadline could not be set on it
+    bool operator==(const WatchdogStatus&) const = default;
+};
+
 struct GuardStatus {
     PostmasterPhase phase = PostmasterPhase::none;
     std::int32_t postmaster_pid = 0;     // 0 = none
@@ -78,6 +86,7 @@ struct GuardStatus {
     std::uint32_t exits = 0;     // postmasters that are gone, all processes included
     std::uint32_t fenced = 0;    // the last postmaster was killed because the deadline had passed
     std::uint32_t adopted = 0;   // the postmaster was not started by this guard
+    WatchdogStatus watchdog;
 };
 
 // `killed`: the postmaster is dead, and all that it has left behind were sent SIGKILL. `exited` follows.

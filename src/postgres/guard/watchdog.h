@@ -8,6 +8,7 @@
 #include "lib/base/result.h"
 #include "lib/base/time.h"
 #include "postgres/guard/guard.h"
+#include "postgres/guard/protocol.h"
 
 namespace pgherd::guard {
 
@@ -22,7 +23,7 @@ class Watchdog {
     Status arm(Duration remaining);
     // Closes the device so that it does not fire.
     void disarm();
-    bool active() const { return fd_ >= 0; }
+    WatchdogStatus status() const;
 
   private:
     Status try_arm(Duration remaining);
@@ -30,6 +31,14 @@ class Watchdog {
     WatchdogMode mode_;
     std::string device_;
     int fd_ = -1;
+    std::string failure_;
 };
+
+// Succeeds if nothing suggests that Watchdog::arm(remaining) would fail, or that the device would reset the
+// machine without cause. Opening a watchdog starts its timer, and some cannot be stopped again. So this
+// function never opens the device, and relies on its permissions and on what the kernel shows below `sysfs`.
+// `held`: this member's guard has the device open.
+Status inspect_watchdog(const std::string& device, Duration remaining, bool held,
+                        const std::string& sysfs = "/sys");
 
 }  // namespace pgherd::guard

@@ -377,7 +377,12 @@ TEST(GuardProcessTest, RefusesToArmWithoutARequiredWatchdogDevice) {
 TEST(GuardProcessTest, ArmsWithoutAnOptionalWatchdogDevice) {
     GuardProcess guard({.watchdog = WatchdogMode::automatic, .watchdog_device = "/nonexistent/watchdog"});
     Client client(guard.brain().fd);
-    EXPECT_EQ(client.wait(client.arm(in(60s), true).value(), 5s).value().error, 0);
+    const Report armed = client.wait(client.arm(in(60s), true).value(), 5s).value();
+    EXPECT_EQ(armed.error, 0);
+    EXPECT_STRNE(armed.status.watchdog.failure, "");
+    const Report disarmed = client.wait(client.disarm().value(), 5s).value();
+    EXPECT_STREQ(disarmed.status.watchdog.failure, "");
+    EXPECT_STREQ(disarmed.status.watchdog.device, "/nonexistent/watchdog");
 }
 
 TEST(GuardProcessTest, AStoppedGuardIsNoticedByItsSilence) {
