@@ -43,6 +43,7 @@ AgentConfig config_of(int number, const Member::Settings& settings) {
     config.scope = "sim";
     config.name = MemberName(fmt::format("m{}", number + 1));
     config.restapi.listen = config.restapi.connect_address = {host_of(number), 8008};
+    config.restapi.password = settings.rest_password;
     config.postgres.listen_hosts = {host_of(number)};
     config.postgres.connect_address = {host_of(number), 5432};
     if (has_section(settings, "pooler")) config.postgres.proxy_address = {host_of(number), 6432};

@@ -26,6 +26,7 @@ class Member {
         agent::Decide decide;
         bool name_a_build = false;  // as an upgrade needs it
         std::string replication_password = {};
+        std::string rest_password = {};  // without a user name, so it only encrypts the secrets of a site
     };
     Member(World& world, Store& store, const StoreHealth& health, const Settings& settings, int number,
            Rest rest);

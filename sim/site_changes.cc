@@ -19,6 +19,7 @@ class SiteOperator {
     explicit SiteOperator(TwoSites& sites)
         : sites_(sites), dice_(sites.dice()), judge_(sites.judge()), faults_(sites.faults()) {}
     void change();
+    void replace_key();
 
   private:
     int any_site() { return static_cast<int>(dice_.below(2)); }
@@ -247,12 +248,34 @@ void SiteOperator::remove_and_link_again(int from) {
         expect_primary_site(kept, "only an operator changes the primary site");
 }
 
+// Either site asks, or both. The steps take milliseconds, so the faults follow at once. The sites may also
+// switch over meanwhile.
+void SiteOperator::replace_key() {
+    const int from = judge_.site_of(*sites_.primary()), site = any_site();
+    const auto before = sites_.status(site).value_or(api::SiteStatus{});
+    if (!insist(site, "POST", "/site/rotate")) return;
+    if (dice_.chance(0.2)) sites_.ask(1 - site, "POST", "/site/rotate");
+    for (std::uint64_t faults = dice_.below(4); faults > 0; --faults) {
+        faults_.strike(static_cast<int>(dice_.below(2 * static_cast<std::uint64_t>(sites_.members_per_site()))));
+        wait(0ms, dice_.chance(0.7) ? 10ms : 8s);
+    }
+    const bool switches = dice_.chance(0.2) && request_switchover(from);
+    wait(0s, 25s);
+    expect_primary_site(switches ? 1 - from : from, "a new key does not change the primary site");
+    const bool replaced = sites_.within(10s, [&] {
+        const auto one = sites_.status(0), other = sites_.status(1);
+        return one && other && one->key_number > before.key_number && one->key_number == other->key_number &&
+               one->key_fingerprint != before.key_fingerprint && one->key_fingerprint == other->key_fingerprint;
+    });
+    if (!replaced && !judge_.found()) judge_.violation("both sites get the same new key", "they have not");
+}
+
 }  // namespace
 
 RunResult run_two_sites(const RunOptions& options) {
     TwoSites sites(options);
     SiteOperator site_operator(sites);
-    return sites.go([&] { site_operator.change(); });
+    return sites.go([&] { site_operator.change(); }, [&] { site_operator.replace_key(); });
 }
 
 }  // namespace pgherd::sim

@@ -61,7 +61,8 @@ TwoSites::TwoSites(const RunOptions& options)
             .members = all,
             .dcs = shape_.dcs,
             .decide = [this](const auto& seen, const auto& memory) { return decide(seen, memory); },
-            .replication_password = kSiteNames.at(index)};
+            .replication_password = kSiteNames.at(index),
+            .rest_password = fmt::format("rest of {}", kSiteNames.at(index))};
         health_.at(index).watch_stalled_until.resize(static_cast<std::size_t>(all));
         members_.push_back(
             std::make_unique<Member>(world_, site.store, health_.at(index), site.settings, number, rest));
@@ -232,7 +233,7 @@ void TwoSites::link() {
     run_for(15s);
 }
 
-RunResult TwoSites::go(const std::function<void()>& change) {
+RunResult TwoSites::go(const std::function<void()>& change, const std::function<void()>& last) {
     constexpr int kChangesPerRun = 3;
     const Instant begin = clock_.now();
     result_.description = fmt::format("two sites of {}{}, {}", shape_.members,
@@ -240,6 +241,7 @@ RunResult TwoSites::go(const std::function<void()>& change) {
     link();
     come_to_rest();
     for (; result_.site_changes < kChangesPerRun && !judge_.found(); ++result_.site_changes) change();
+    if (!judge_.found()) last();
     result_.violation = judge_.found();
     result_.hash = trace_.hash();
     result_.events = clock_.calls();

@@ -25,8 +25,9 @@ struct SitesShape {
 class TwoSites {
   public:
     explicit TwoSites(const RunOptions& options);
-    // Links the sites, and calls `change` a few times. It begins and ends with the sites at rest.
-    RunResult go(const std::function<void()>& change);
+    // Links the sites, and calls `change` a few times and `last` once. Each begins and ends with the sites at
+    // rest.
+    RunResult go(const std::function<void()>& change, const std::function<void()>& last);
 
     Dice& dice() { return dice_; }
     SiteJudge& judge() { return judge_; }

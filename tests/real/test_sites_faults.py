@@ -106,3 +106,44 @@ def test_a_site_that_was_cut_off_stops_its_writes_when_it_hears_of_the_failover(
         assert pair.wait_in_step() is pair.lyon
         for member in pair.paris.members:
             assert member.sql("select sum(n) from t") == "4"
+
+
+# The site whose store has reached a step, and that step (src/agent/site/key_change.h). "old" is the site that asks.
+KEY_STEPS = (("old", 1), ("new", 2), ("old", 2), ("new", 3))
+KEY_FAULTS = ((kill_member, "old"), (kill_member, "new"), (cut_link, "old"))
+
+
+def stored_key_step(site):
+    return site.etcd.record(f"/service/{site.scope}/config")["site_state"].get("key_step", 0)
+
+
+def test_the_key_is_replaced_after_a_fault_at_any_step_and_no_restored_store_brings_it_back():
+    rounds = list(itertools.product(KEY_STEPS, KEY_FAULTS))
+    with sites.far_pair(DCS, round_trip=0.2) as pair:
+        pair.join()
+        writer = pair.writes(pair.paris, duration="2h")
+        directories = {member: os.stat(member.data_dir).st_ino for member in pair.lyon.members}
+        pair.lyon.etcd.snapshot()
+        keys = []
+        for (reaches, step), (fault, which) in rounds if soaks.LONG else rounds[::2]:
+            change = Change(pair)
+            with subprocess.Popen(pair.paris.ctl("site", "rotate")) as command, contextlib.ExitStack() as stack:
+                stack.callback(command.kill)
+                wait_for(f"step {step}", lambda site=change.site[reaches], step=step: stored_key_step(site) >= 3 * len(keys) + step,
+                         every=0.005)
+            fault(change, which)
+            wait_for("the new key", lambda: all(site.site().get("key_number") == len(keys) + 1 for site in pair.both), 90)
+            keys.append(pair.paris.site()["key_fingerprint"])
+            assert pair.lyon.site()["key_fingerprint"] == keys[-1]
+            writer.wait_for_a_write()
+        assert len(set(keys)) == len(keys)
+
+        pair.lyon.etcd.restore()
+        wait_for("the latest key in the store", lambda: stored_key_step(pair.lyon) == 3 * len(keys), 90)
+        assert pair.wait_in_step() is pair.paris and pair.lyon.site()["key_fingerprint"] == keys[-1]
+        assert directories == {member: os.stat(member.data_dir).st_ino for member in pair.lyon.members}
+        report = writer.finish()
+        assert (report["lost"], report["duplicated"]) == (0, 0), report
+        pair.paris.leader().sql("create table t as select 1 as n")
+        pair.lyon.run("site", "switchover", "--force")
+        assert pair.lyon.leader().sql("table t") == "1"

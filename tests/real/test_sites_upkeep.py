@@ -2,10 +2,12 @@
 import contextlib
 import pathlib
 import shutil
+import subprocess
 
 import pytest
 
 from herdtest import programs, sites
+from herdtest.cluster import Cluster
 from herdtest.local import pgherd
 from herdtest.sites import wait_in_step
 from herdtest.waiting import wait_for
@@ -22,6 +24,16 @@ def reconnect(paris, lyon, row):
     wait_for("the agent to see the stream", lambda: lyon.members()[lyon.leader()]["State"] == "streaming")
 
 
+def change_replication_password(paris):
+    verifier = "select rolpassword from pg_authid where rolname = 'replicator'"
+    former = paris.sql(verifier)
+    password = pathlib.Path(paris.directory, "replication.password").read_text().strip()
+    for file in pathlib.Path(paris.directory).glob("*/agent.yml"):
+        file.write_text(file.read_text().replace(password, "rotated"))
+    paris.ctl("reload", "--force")
+    wait_for("the new password", lambda: paris.sql(verifier) != former)
+
+
 def is_refused(site, ca_file):
     try:
         site.psql(site.dsn(members=[site.leader()], more=f"sslmode=verify-ca sslrootcert={ca_file}"), "select 1")
@@ -30,16 +42,30 @@ def is_refused(site, ca_file):
     return False
 
 
+def test_after_a_new_key_the_old_link_is_refused_and_new_passwords_still_follow():
+    with sites.local_pair(members=2) as (paris, lyon), contextlib.closing(Cluster(store="sqlite", names="a")) as third:
+        paris.sql("create table t as select 1 as n")
+        said = lyon.ctl("site", "rotate")
+        key = paris.site()["key_fingerprint"]
+        assert key in said and key in paris.ctl("site", "status")
+        joined = subprocess.run(third.start().ctl("site", "join", f"{lyon.parent}/link", "--force"), capture_output=True, text=True,
+                                timeout=60, check=False)
+        assert joined.returncode == 1 and "did not confirm the link" in joined.stderr, joined
+
+        change_replication_password(paris)
+        reconnect(paris, lyon, 2)
+        # Its spec still names the old link.
+        lyon.stop()
+        lyon.start(lyon.document)
+        wait_in_step(paris, lyon)
+        assert lyon.site()["key_fingerprint"] == key
+        reconnect(paris, lyon, 3)
+
+
 def test_rotated_passwords_and_a_new_ca_follow_and_outlast_a_switchover():
     with sites.local_pair(members=2, replica_name="other") as (paris, lyon):
         paris.sql("create table t as select 1 as n")
-        verifier = "select rolpassword from pg_authid where rolname = 'replicator'"
-        former = paris.sql(verifier)
-        password = pathlib.Path(paris.directory, "replication.password").read_text().strip()
-        for file in pathlib.Path(paris.directory).glob("*/agent.yml"):
-            file.write_text(file.read_text().replace(password, "rotated"))
-        paris.ctl("reload", "--force")
-        wait_for("the new password", lambda: paris.sql(verifier) != former)
+        change_replication_password(paris)
         reconnect(paris, lyon, 2)
         wait_for("a reader through the gateway", lambda: lyon.psql(lyon.dsn("standby_gateway_port"), ROWS) == "1,2")
 

@@ -107,6 +107,9 @@ class SiteCommands {
     // These two answer when the store has the request. The members go on from there.
     virtual void request_switchover(bool requested, Commands::Answer answer) = 0;
     virtual void fail_over(api::SiteFailover consent, Commands::Answer answer) = 0;
+    // Begins to replace the key of the link, unless that is under way. The answer has the number of the new
+    // key as its text.
+    virtual void replace_key(Commands::Answer answer) = 0;
     // Both the message and the text of the answer are encrypted.
     virtual void exchange(std::string message, Commands::Answer answer) = 0;
 };

@@ -182,6 +182,7 @@ Member describe_member(const AgentState& state, const ha::Memory& memory) {
     if (memory.preparation || member.dry_run) member.successor = preparation->successor;
     member.crashed_lately = memory.crashed_at.has_value();
     member.leaves_former_leaders = member.knows_sites = true;
+    member.site_key_step = state.site_key_step;
     member.operations = exclusive_operations(state);
     member.qualifies_names = !config.tags.plain_application_name;
     member.era = seen.cluster ? seen.cluster->era.number : 0;

@@ -127,6 +127,7 @@ constexpr std::array kWrites{
     WriteEndpoint{"POST", "/site/switchover", post_site_switchover},
     WriteEndpoint{"DELETE", "/site/switchover", delete_site_switchover},
     WriteEndpoint{"POST", "/site/failover", post_site_failover},
+    WriteEndpoint{"POST", "/site/rotate", post_site_rotate},
     WriteEndpoint{"POST", "/site/exchange", post_site_exchange, std::nullopt},
 };
 

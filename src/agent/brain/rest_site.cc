@@ -56,6 +56,10 @@ void post_site_failover(WriteCall call) {
     call.sites.fail_over(consent, as_answer(std::move(call.reply)));
 }
 
+void post_site_rotate(WriteCall call) {
+    call.sites.replace_key(as_answer(std::move(call.reply)));
+}
+
 void post_site_exchange(WriteCall call) {
     call.sites.exchange(call.request.body, as_answer(std::move(call.reply)));
 }

@@ -12,6 +12,7 @@ void post_site_join(WriteCall call);
 void post_site_switchover(WriteCall call);
 void delete_site_switchover(WriteCall call);
 void post_site_failover(WriteCall call);
+void post_site_rotate(WriteCall call);
 void post_site_exchange(WriteCall call);
 
 }  // namespace pgherd::agent

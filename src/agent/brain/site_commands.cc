@@ -7,6 +7,7 @@
 #include "agent/brain/gate.h"
 #include "agent/brain/site_report.h"
 #include "agent/brain/sites.h"
+#include "agent/site/key_change.h"
 #include "cluster/patroni/site_files.h"
 
 namespace pgherd::agent {
@@ -68,7 +69,7 @@ void Sites::add(api::SiteAddition addition, Commands::Answer answer) {
     const SiteSecrets secrets =
         again ? *keyring_.secrets()
               : SiteSecrets{.link = fmt::format("{}/{}", state_.config.scope, random_text()),
-                            .key = random_text() + random_text(),
+                            .key = random_key(),
                             .other = {.accounts = keyring_.secrets().value_or(SiteSecrets{}).other.accounts}};
     SiteState own = again ? *site()
                           : SiteState{.link = secrets.link,
@@ -172,19 +173,44 @@ void Sites::fail_over(api::SiteFailover consent, Commands::Answer answer) {
           std::move(answer));
 }
 
+void Sites::replace_key(Commands::Answer answer) {
+    if (auto refused = refusal(true)) return answer(std::move(*refused));
+    if (!state_.leads()) return answer({409, "This member is not the leader."});
+    const auto refuse = [&](const std::string& why) { answer({409, fmt::format("Cannot replace the key: {}.", why)}); };
+    const auto refuse_for = [&](const std::string& member) {
+        refuse(member + " runs an earlier release, has no password in restapi.authentication, or cannot decrypt the link");
+    };
+    for (const auto& [name, member] : state_.seen.cluster->members)
+        if (!member.site_key_step) return refuse_for(name.text());
+    const SiteReport* other = recent_report();
+    if (!other) return refuse(site()->other + " is unreachable");
+    if (!other->key_step) return refuse_for("a member of " + site()->other);
+    if (!keyring_.current()) return refuse(keyring_.trouble());
+    SiteSecrets secrets = *keyring_.current();
+    const std::string next_number = std::to_string(secrets.key_number + 1);
+    if (secrets.replaces_key()) return answer({200, next_number});
+    // This leader has finished a replacement that other members are still completing.
+    if (std::min(site::lowest_key_step(*state_.seen.cluster), other->key_step) < secrets.key_step())
+        return answer({200, std::to_string(secrets.key_number)});
+    secrets.private_key = random_key();
+    SiteState next = *site();
+    if (!keyring_.seal_into(next, std::move(secrets))) return refuse_for(state_.config.name.text());
+    write(std::move(next), then_say(next_number, std::move(answer)));
+}
+
 void Sites::exchange(std::string text, Commands::Answer answer) {
     const auto theirs =
-        site() && keyring_.secrets() ? site::open_message(text, *keyring_.secrets()) : std::nullopt;
+        keyring_.current() ? site::open_message(text, *keyring_.current()) : std::nullopt;
     if (!theirs || theirs->report.site != site()->other)
         return answer({403, "that cluster is not linked with this site, or has removed it"});
     contact_.hear_question(*theirs, site()->term.number);
     Then respond = [this, report = theirs->report, question = theirs->question,
                     answer = std::move(answer)]() mutable {
         // An outdated term must not pass for permission to take writes.
-        if (!site() || !keyring_.secrets() || !state_.seen.store_ok || state_.seen.doubt)
+        if (!keyring_.current() || !state_.seen.store_ok || state_.seen.doubt)
             return answer({503, "that site cannot reach its store"});
         state_.seen.pg = instance_.state();
-        auto sealed = site::seal_message(message(&report, question), *keyring_.secrets());
+        auto sealed = site::seal_message(message(&report, question), *keyring_.current());
         answer(sealed ? CommandAnswer{200, std::move(*sealed)} : CommandAnswer{500, sealed.error().message});
     };
     // Clients may be waiting for the news that the last record has been replayed.

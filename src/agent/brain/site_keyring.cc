@@ -1,5 +1,7 @@
 #include "agent/brain/site_keyring.h"
 
+#include <fmt/format.h>
+
 #include "agent/site/envelope.h"
 #include "cluster/patroni/site_files.h"
 #include "lib/json/fields.h"
@@ -21,24 +23,40 @@ void SiteKeyring::step() {
     if (!site && !stored) return;
     const std::string text = stored_text();
     if (site ? secrets_ && secrets_->link != site->link : text.empty()) secrets_.reset();
-    const std::string password = site::sealing_password(state_.config.postgres);
-    if (text != text_ || password != password_) {
+    const std::pair passwords{site::sealing_password(state_.config.postgres), state_.config.restapi.password};
+    if (text != text_ || passwords != passwords_) {
         text_ = text;
-        password_ = password;
-        auto opened = site::open_secrets(text_, state_.config.postgres);
-        opened_ = opened.has_value();
-        if (opened) secrets_ = std::move(opened);
+        passwords_ = passwords;
+        auto opened = site::open_secrets(text_, state_.config.postgres, state_.config.restapi.password);
+        const bool has_gone_back = site && opened && secrets_ && opened->key_step() < secrets_->key_step();
+        opened_ = opened && !has_gone_back;
+        if (opened_) secrets_ = std::move(opened);
     }
     if (secrets_) secrets_->replica = site && !site->is_primary();
-    trouble_ =
-        site && !secrets_
-            ? "this member cannot decrypt the link, as its replication password differs from the site's"
-            : "";
+    trouble_ = site && is_outdated()
+                   ? fmt::format("this member cannot decrypt the link, as its replication password {}differs from the site's",
+                                 site->key_step > 0 ? "or the password of its REST API " : "")
+                   : "";
     if (!host_ || secrets_ == kept_ || !state_.seen.cluster) return;
     if (const Status kept = host_->keep_secrets(secrets_))
         kept_ = secrets_;
     else
         trouble_ = kept.error().message;
+}
+
+bool SiteKeyring::is_outdated() const {
+    return !secrets_ || secrets_->key_step() < state_.seen.config.site->key_step;
+}
+
+const SiteSecrets* SiteKeyring::current() const {
+    const std::optional<SiteState>& site = state_.seen.config.site;
+    return site && secrets_ && secrets_->key_number >= site->key_step / kStepsPerKey ? &*secrets_ : nullptr;
+}
+
+// Without a password for the REST API, the old link would be enough to read a new key from the store.
+std::optional<std::int64_t> SiteKeyring::key_step() const {
+    if (!state_.seen.config.site || !secrets_ || state_.config.restapi.password.empty()) return std::nullopt;
+    return secrets_->key_step();
 }
 
 // The other site verifies only the CA, as it may come through a load balancer.
@@ -53,8 +71,7 @@ SiteLogin SiteKeyring::own_login() const {
     return login;
 }
 
-std::string SiteKeyring::sealed(const SiteLogin* theirs, bool replica) const {
-    if (!secrets_) return stored_text();
+SiteSecrets SiteKeyring::with_login(const SiteLogin* theirs, bool replica) const {
     SiteSecrets wanted = *secrets_;
     if (theirs) {
         wanted.other.sslmode = theirs->sslmode;
@@ -62,18 +79,28 @@ std::string SiteKeyring::sealed(const SiteLogin* theirs, bool replica) const {
         if (replica) wanted.other.accounts = theirs->accounts;
     }
     if (replica) note_replaced_passwords(wanted.other.accounts, state_.config.postgres);
-    return seal_if_changed(std::move(wanted));
+    return wanted;
+}
+
+bool SiteKeyring::seal_into(SiteState& site, SiteSecrets wanted) const {
+    if (is_outdated()) return false;
+    const std::int64_t step = wanted.key_step();
+    auto sealed = seal_if_changed(std::move(wanted));
+    if (!sealed) return false;
+    site.secrets = std::move(*sealed);
+    site.key_step = step;
+    return true;
 }
 
 std::string SiteKeyring::sealed_without_link() const {
     if (!secrets_) return state_.seen.config.site ? "" : stored_text();
     if (secrets_->other.accounts.empty()) return {};
-    return seal_if_changed({.other = {.accounts = secrets_->other.accounts}});
+    return seal_if_changed({.other = {.accounts = secrets_->other.accounts}}).value_or(stored_text());
 }
 
-std::string SiteKeyring::seal_if_changed(SiteSecrets wanted) const {
+Result<std::string> SiteKeyring::seal_if_changed(SiteSecrets wanted) const {
     if (opened_ && wanted == secrets_) return stored_text();
-    return site::seal_secrets(std::move(wanted), state_.config.postgres).value_or(stored_text());
+    return site::seal_secrets(std::move(wanted), state_.config.postgres, state_.config.restapi.password);
 }
 
 }  // namespace pgherd::agent

@@ -6,6 +6,7 @@
 
 #include "agent/brain/gate.h"
 #include "agent/ha/facts.h"
+#include "agent/site/key_change.h"
 #include "agent/site/terms.h"
 #include "cluster/model/default_ports.h"
 #include "cluster/model/server_version.h"
@@ -77,6 +78,7 @@ SiteReport describe_site(const AgentState& state, const SiteState& site, const S
     add_server(report, state);
     report.streams = wish.source != SiteSource::repository;
     report.delay = wish.delay;
+    report.key_step = site::lowest_key_step(*state.seen.cluster);
     report.requests = site.requested.has_value();
     report.wish = site::wish_in_force(site, wish);
     report.leaving = !site.leaving.empty();

@@ -6,6 +6,7 @@
 
 #include "agent/brain/gate.h"
 #include "agent/brain/site_report.h"
+#include "agent/site/key_change.h"
 #include "cluster/model/default_ports.h"
 #include "cluster/model/server_version.h"
 #include "cluster/patroni/dynamic_config.h"
@@ -80,6 +81,7 @@ SiteReport Sites::own_report(const SiteState& site) const {
 site::Message Sites::message(const SiteReport* theirs, std::string question) const {
     site::Message own{own_report(*site()), keyring_.own_login(), std::move(question)};
     if (theirs && own.report.from_leader) own.accounts = accounts_.wanted_by(*theirs, *site());
+    if (const SiteSecrets* secrets = keyring_.current()) own.offer = site::key_offer(*secrets, own.report);
     return own;
 }
 
@@ -95,7 +97,8 @@ site::Picture Sites::picture(const SiteReport& own) const {
             .local_trouble = keyring_.trouble().empty() ? lacking_binaries_ : keyring_.trouble(),
             .highest_term_heard = contact_.rounds().term,
             .since_complete = lag_.since_complete(now),
-            .last_position = lag_.last_position()};
+            .last_position = lag_.last_position(),
+            .secrets = keyring_.current()};
 }
 
 site::OwnData Sites::own_data() const {
@@ -151,6 +154,7 @@ void Sites::measure_lag() {
 void Sites::observe() {
     follow_link();
     keyring_.step();
+    state_.site_key_step = keyring_.key_step();
     ha::OtherSite& seen = state_.seen.other_site;
     seen = contact_.rounds();
     if (!site()) return;
@@ -190,6 +194,16 @@ void Sites::maintain() {
     state_.site = site::describe(picture(own));
 }
 
+SiteSecrets Sites::wanted_secrets(const SiteState& site, const SiteReport* other) {
+    // Only a site that takes writes has passwords that are known to be in force.
+    SiteSecrets wanted =
+        keyring_.with_login(other && other->position.lsn.valid() ? &contact_.leader()->login : nullptr,
+                            !site.is_primary() && other && other->takes_writes);
+    if (!other || (!contact_.leader()->offer && !wanted.replaces_key())) return wanted;
+    return site::follow_key_change(std::move(wanted), own_report(site), *contact_.leader(),
+                                   [this] { return random_key(); });
+}
+
 void Sites::settle() {
     SiteState next = *site();
     const site::OwnData data = own_data();
@@ -199,10 +213,7 @@ void Sites::settle() {
         const SiteReport* other = recent_report();
         if (other) next = site::note_other_site(next, *other);
         next = site::drop_outdated_requests(next, wish_, state_.seen.wall);
-        // Only a site that takes writes has passwords that are known to be in force.
-        next.secrets =
-            keyring_.sealed(other && other->position.lsn.valid() ? &contact_.leader()->login : nullptr,
-                            !next.is_primary() && other && other->takes_writes);
+        if (keyring_.secrets()) keyring_.seal_into(next, wanted_secrets(next, other));
         const bool other_is_down = other ? !other->takes_writes : contact_.rounds().unanswered.has_value();
         if (wish_.failover_term == next.next_own_term() && other_is_down && state_.seen.pg.standby())
             next =
@@ -216,9 +227,9 @@ void Sites::keep_in_contact() {
     const ha::OtherSite& rounds = contact_.rounds();
     const SiteReport own = own_report(*site());
     const std::string news =
-        fmt::format("{} {} {} {} {} {} {} {} {}", own.term.number, own.restored.value, own.takes_writes,
+        fmt::format("{} {} {} {} {} {} {} {} {} {}", own.term.number, own.restored.value, own.takes_writes,
                     own.checkpointed, own.requests, own.wish, own.obstacle, own.accounts.value_or(""),
-                    state_.seen.other_site.lacks_accounts);
+                    state_.seen.other_site.lacks_accounts, own.key_step.value_or(0));
     const Instant last =
         std::max(rounds.asked.value_or(Instant{}), site()->is_primary() ? rounds.heard : Instant{});
     const Instant due = last + (site()->is_primary() ? kPrimaryAsks : kReplicaAsks);
@@ -232,15 +243,17 @@ void Sites::keep_in_contact() {
 }
 
 void Sites::ask() {
-    if (!site() || !keyring_.secrets()) return;
+    const SiteSecrets* secrets = keyring_.current();
+    if (!secrets) return;
     std::vector<std::string> addresses = site()->addresses;
     for (const std::string& peer : wish_.peers)
         if (const auto endpoint = parse_endpoint(peer, kDefaultRestPort))
             addresses.push_back(site_api_url(*endpoint));
     site::Message own = message(recent_report(), random_text());
     // The answer to the other site's own question has them instead.
-    if (own.accounts && to_text(*own.accounts).size() > kLargestAccountsInRequest) own.accounts.reset();
-    contact_.ask(own, *keyring_.secrets(), std::move(addresses));
+    const std::size_t copies = secrets->next_key.empty() ? 1 : 2;
+    if (own.accounts && copies * to_text(*own.accounts).size() > kLargestAccountsInRequest) own.accounts.reset();
+    contact_.ask(own, *secrets, std::move(addresses));
 }
 
 void Sites::hand_over(const SiteTerm& term) {

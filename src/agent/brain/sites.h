@@ -54,6 +54,7 @@ class Sites final : public SiteCommands {
     void remove(Commands::Answer answer) override;
     void request_switchover(bool requested, Commands::Answer answer) override;
     void fail_over(api::SiteFailover consent, Commands::Answer answer) override;
+    void replace_key(Commands::Answer answer) override;
     void exchange(std::string text, Commands::Answer answer) override;
 
   private:
@@ -63,9 +64,11 @@ class Sites final : public SiteCommands {
     const SiteReport* recent_report() const;
     site::OwnData own_data() const;
     std::string random_text();
+    std::string random_key() { return random_text() + random_text(); }
     void follow_link();
     void prepare_version();
     void measure_lag();
+    SiteSecrets wanted_secrets(const SiteState& site, const SiteReport* other);
     void settle();
     void keep_in_contact();
     site::Message message(const SiteReport* theirs, std::string question) const;

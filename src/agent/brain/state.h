@@ -64,6 +64,7 @@ struct AgentState {
     std::optional<UnlistedOperation> unlisted_operation;
     Gateways gateways;
     std::optional<api::SiteStatus> site;
+    std::optional<std::int64_t> site_key_step;  // see Member
 
     // A steward reports every 15 s at least.
     bool steward_is_silent() const {

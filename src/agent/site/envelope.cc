@@ -3,15 +3,22 @@
 #include "cluster/patroni/site_files.h"
 #include "cluster/patroni/site_state.h"
 #include "lib/base/text.h"
+#include "postgres/scram/scram.h"
 #include "postgres/scram/seal.h"
 
 namespace pgherd::site {
+
+static void fields(Codec& codec, KeyOffer& offer) {
+    codec.always("number", offer.number);
+    codec.always("public_key", offer.public_key);
+}
 
 static void fields(Codec& codec, Message& message) {
     codec.always("report", message.report);
     codec.always("login", message.login);
     codec.always("question", message.question);
     codec.field("accounts", message.accounts);
+    codec.field("offer", message.offer);
 }
 
 namespace {
@@ -38,27 +45,41 @@ std::optional<Value> open_json(std::string_view text, std::string_view key, std:
 }  // namespace
 
 Result<std::string> seal_message(const Message& message, const SiteSecrets& secrets) {
-    return seal_json(message, secrets.key, kForMessages);
+    PGHERD_TRY(const std::string sealed, seal_json(message, secrets.key, kForMessages));
+    if (secrets.next_key.empty()) return sealed;
+    PGHERD_TRY(const std::string with_next_key, seal_json(message, secrets.next_key, kForMessages));
+    return with_next_key + "\n" + sealed;
 }
 
 std::optional<Message> open_message(std::string_view text, const SiteSecrets& secrets) {
-    return open_json<Message>(text, secrets.key, kForMessages);
+    const std::size_t newline = text.find('\n');
+    const std::string_view first = text.substr(0, newline);
+    const std::string_view second = newline == std::string_view::npos ? "" : text.substr(newline + 1);
+    for (const std::string& key : {secrets.next_key, secrets.key})
+        for (const std::string_view part : {first, second})
+            if (auto message = key.empty() ? std::nullopt : open_json<Message>(part, key, kForMessages)) {
+                message->opened_with = key;
+                return message;
+            }
+    return std::nullopt;
 }
 
 std::string sealing_password(const PostgresConfig& config) {
     return config.replication.own_password.value_or(config.replication.password);
 }
 
-Result<std::string> seal_secrets(SiteSecrets secrets, const PostgresConfig& config) {
+Result<std::string> seal_secrets(SiteSecrets secrets, const PostgresConfig& config, std::string_view rest_password) {
     const std::string password = sealing_password(config);
     if (password.empty())
         return invalid("a second site requires a password in postgresql.authentication.replication");
     secrets.replica = false;  // the state tells
-    return seal_json(secrets, password, kForSecrets);
+    return seal_json(secrets, secrets.key_step() == 0 ? password : hmac_sha256(password, rest_password), kForSecrets);
 }
 
-std::optional<SiteSecrets> open_secrets(std::string_view text, const PostgresConfig& config) {
-    return open_json<SiteSecrets>(text, sealing_password(config), kForSecrets);
+std::optional<SiteSecrets> open_secrets(std::string_view text, const PostgresConfig& config, std::string_view rest_password) {
+    const std::string password = sealing_password(config);
+    if (auto secrets = open_json<SiteSecrets>(text, password, kForSecrets)) return secrets;
+    return open_json<SiteSecrets>(text, hmac_sha256(password, rest_password), kForSecrets);
 }
 
 Result<SiteLink> accept_link(SiteLink link, const PostgresConfig& config) {

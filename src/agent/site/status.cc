@@ -1,9 +1,11 @@
 #include "agent/site/status.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "agent/site/key_change.h"
 #include "agent/site/terms.h"
 #include "cluster/api/site_loss.h"
 
@@ -55,6 +57,12 @@ void add_figures(const Picture& p, api::SiteStatus& status) {
                      p.other->position.timeline == p.own.position.timeline &&
                      p.own.position.timeline.known() && (p.own.takes_writes || p.other->takes_writes);
     if (!p.state.is_primary()) add_loss(p, status);
+}
+
+void add_key(const Picture& p, api::SiteStatus& status) {
+    if (p.secrets && p.secrets->key_number > 0) status.key_fingerprint = key_fingerprint(*p.secrets);
+    if (status.reachable && p.own.key_step && p.other->key_step)
+        status.key_number = std::min(*p.own.key_step, *p.other->key_step) / kStepsPerKey;
 }
 
 Finding silence(const Picture& p, const api::SiteStatus& status) {
@@ -136,6 +144,10 @@ std::optional<Finding> caution(const Picture& p, const api::SiteStatus& status) 
     if (!state.is_primary() && !status.other_takes_writes)
         return Finding{fmt::format("the primary site {} accepts no writes", state.other),
                        "Run `pgherd ctl status` there."};
+    if (p.secrets && (p.secrets->replaces_key() || (status.key_number && p.own.key_step != p.other->key_step)))
+        return Finding{"the key of the link is being replaced",
+                       "If this persists, check that all members of each site run this release, and have the "
+                       "same password for the REST API."};
     if (!status.in_step)
         return Finding{fmt::format("{} is catching up with {}", replica_name(state), state.term.primary), ""};
     return std::nullopt;
@@ -165,6 +177,7 @@ api::SiteStatus describe(const Picture& p) {
                            .contested = state.rival.has_value(),
                            .reachable = is_reachable(p)};
     add_figures(p, status);
+    add_key(p, status);
     if (const SiteReport* primary = state.is_primary() ? &p.own : p.other)
         status.logical_slots = primary->logical_slots;
     status.switchover =

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "cluster/api/site_status.h"
-#include "cluster/model/site.h"
+#include "cluster/model/site_secrets.h"
 #include "cluster/spec/care.h"
 
 namespace pgherd::site {
@@ -24,6 +24,7 @@ struct Picture {
     std::int64_t highest_term_heard = 0;          // from any of its members
     std::optional<Duration> since_complete = {};  // see Lag
     Lsn last_position = {};                       // the same
+    const SiteSecrets* secrets = nullptr;
 };
 
 // A text that `fails` has no number that changes by itself, as a change of it wakes the charm.

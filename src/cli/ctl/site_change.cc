@@ -3,6 +3,7 @@
 #include <functional>
 
 #include "cluster/api/site_loss.h"
+#include "lib/base/text.h"
 #include "lib/json/json.h"
 
 namespace pgherd::ctl {
@@ -140,6 +141,17 @@ Status fail_over_to_this_site(Context& context, bool accepts_loss) {
     if (after.contested) return fail(with_hint(after));
     context.say("{} is the primary site, and accepts writes. {} will follow it{}", before.name, before.other,
                 before.reachable ? "" : " once it is reachable");
+    return {};
+}
+
+Status replace_site_key(Context& context) {
+    PGHERD_TRY(const std::string answer, call_site(context, {.method = "POST", .path = "site/rotate"}));
+    PGHERD_TRY(const std::int64_t number, parse_int(trim(answer)));
+    PGHERD_TRY(const api::SiteStatus after,
+               await_sites(context, [&](const api::SiteStatus& now) { return now.key_number >= number; }));
+    context.say("{} and {} use a new key, with the fingerprint {}", after.name, after.other, after.key_fingerprint);
+    context.say("Check that `pgherd ctl site status` shows the same fingerprint on {}", after.other);
+    context.say("The old link also contains the passwords of pgherd's accounts, so change those next");
     return {};
 }
 

@@ -1,4 +1,4 @@
-// Changes which site is the primary site, and follows that to its end.
+// Changes the primary site or the key of the link, and follows that to its end.
 #pragma once
 
 #include <string>
@@ -16,5 +16,6 @@ Result<api::SiteStatus> site_status(Context& context);
 // `to` may be empty.
 Status switch_sites_over(Context& context, const std::string& to, bool force);
 Status fail_over_to_this_site(Context& context, bool accepts_loss);
+Status replace_site_key(Context& context);
 
 }  // namespace pgherd::ctl

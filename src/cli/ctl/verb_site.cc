@@ -27,6 +27,7 @@ Status show_sites(Context& context) {
     context.say("Lag:           {} s", status.lag_seconds);
     context.say("Last contact:  {}",
                 status.silent_seconds ? fmt::format("{} s ago", *status.silent_seconds) : "none");
+    if (!status.key_fingerprint.empty()) context.say("Key:           {}", status.key_fingerprint);
     if (status.fails) return fail(fmt::format("{}. {}", status.text, status.hint));
     context.say("Status:        {}{}{}", status.text, status.hint.empty() ? "" : ". ", status.hint);
     return {};
@@ -139,6 +140,10 @@ void add_site(CommandLine& line) {
     failover.examples("  pgherd ctl site failover    shows what may be lost, and asks for confirmation\n");
     failover.runs(
         [options](Context& context) { return fail_over_to_this_site(context, options->accept_loss); });
+
+    VerbLine rotate = line.group_verb(group, "rotate", "Replace the key of the link on both sites");
+    rotate.examples("  pgherd ctl site rotate\n");
+    rotate.runs(replace_site_key);
 
     VerbLine remove = line.group_verb(group, "remove", "Forget the replica site, and drop its slot");
     remove.flag("--force", options->force, "Do not ask for confirmation");

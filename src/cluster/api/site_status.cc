@@ -22,6 +22,8 @@ void fields(Codec& codec, SiteStatus& status) {
     codec.field("diverged", status.diverged);
     codec.always("switchover", status.switchover);
     codec.field("logical_slots", status.logical_slots);
+    codec.field("key_number", status.key_number);
+    codec.field("key_fingerprint", status.key_fingerprint);
     codec.always("fails", status.fails);
     codec.always("warning", status.warning);
     codec.always("text", status.text);

@@ -34,6 +34,10 @@ struct SiteStatus {
     bool switchover = false;                      // is requested or under way
     std::vector<std::string> logical_slots = {};  // on the primary site; the replica site has no copies
 
+    // How often the link's key has been replaced on all members of both sites. Absent if that is not known.
+    std::optional<std::int64_t> key_number = {};
+    std::string key_fingerprint = {};  // of the key in use here, once it has been replaced
+
     bool fails = false;
     bool warning = false;
     std::string text;

@@ -131,6 +131,8 @@ struct Member {
     // (src/agent/syncrep/receivers.h).
     bool qualifies_names = false;
     bool knows_sites = false;  // pgherd's own key: it obeys `site_state`
+    // pgherd's own key: SiteSecrets::key_step() of its copy. Absent: it cannot replace the key of a link.
+    std::optional<std::int64_t> site_key_step;
     std::vector<std::string>
         operations;  // pgherd's own key: those of the leader's steward that forbid others
     // pgherd's own key: the number in the record `era` that it has last seen. Absent: it does not notice when

@@ -68,6 +68,7 @@ struct SiteState {
     std::string outdated_wish = {};
     std::vector<SystemId> former_data = {};  // that was replaced by a copy of the other site's
     std::string secrets = {};                // SiteSecrets, encrypted
+    std::int64_t key_step = 0;  // their key_step(), for a member that cannot decrypt them
 
     bool is_primary() const { return term.primary == name; }
     std::int64_t next_own_term() const {
@@ -109,6 +110,9 @@ struct SiteReport {
     std::vector<std::string> logical_slots = {};  // of the primary
     // The digest of the primary site's accounts, or "" if this site has none to go by. Version 0.3 omits it.
     std::optional<std::string> accounts = {};
+
+    // The lowest Member::site_key_step of its members. Absent: one of them cannot replace the link's key.
+    std::optional<std::int64_t> key_step = {};
 
     bool requests = false;      // see SiteState::requested
     std::string wish = {};      // `site.primary`, unless it is outdated

@@ -1,6 +1,7 @@
 // What a site must keep secret. Roles are replicated with the data, so both sites use the same passwords.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <string>
 
@@ -24,12 +25,25 @@ struct SiteLogin {
     bool operator==(const SiteLogin&) const = default;
 };
 
+inline constexpr std::int64_t kStepsPerKey = 3;
+
 struct SiteSecrets {
     std::string link;
     std::string key;  // encrypts the messages between the sites
     SiteLogin other;  // its accounts are empty until this site has been a replica
     // The other site's accounts replace all of this one's. Otherwise a password that was changed here wins.
     bool replica = false;
+
+    // The replacement of `key` (agent/site/key_change.h).
+    std::int64_t key_number = 0;   // how often it has been replaced
+    std::string private_key = {};  // this site's part in the key agreement that is under way
+    std::string next_key = {};     // the result, until the other site is known to have it too
+
+    bool replaces_key() const { return !private_key.empty(); }
+    // Each change of the keys increases it, so of two copies the one with the higher step is the later one.
+    std::int64_t key_step() const {
+        return (key_number * kStepsPerKey) + (replaces_key() ? 1 : 0) + (next_key.empty() ? 0 : 1);
+    }
     bool operator==(const SiteSecrets&) const = default;
 };
 

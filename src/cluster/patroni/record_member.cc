@@ -224,6 +224,10 @@ Result<Member> parse_member(const MemberName& name, std::string_view value) {
         member.era = scalar_int(number);
         return member.era.has_value();
     });
+    fields.take("site_key_step", [&](const Json& number) {
+        member.site_key_step = scalar_int(number);
+        return member.site_key_step.has_value();
+    });
     fields.take("upgrade", [&](const Json& report) {
         member.upgrade = parse_upgrade_report(report);
         return member.upgrade.has_value();
@@ -284,6 +288,7 @@ std::string write_member(const Member& member) {
     if (member.leaves_former_leaders) object["leaves_former_leaders"] = true;
     if (member.qualifies_names) object["qualifies_names"] = true;
     if (member.knows_sites) object["knows_sites"] = true;
+    if (member.site_key_step) object["site_key_step"] = *member.site_key_step;
     if (!member.operations.empty()) object["operations"] = Codec::encode(member.operations);
     if (member.asks_leader) object["asks_leader"] = *member.asks_leader;
     if (!member.answered.empty()) object["answered"] = to_json(member.answered);

@@ -37,6 +37,9 @@ void fields(Codec& codec, SiteSecrets& secrets) {
     codec.field("key", secrets.key);
     codec.field("other", secrets.other);
     codec.field("replica", secrets.replica);
+    codec.field("key_number", secrets.key_number);
+    codec.field("private_key", secrets.private_key);
+    codec.field("next_key", secrets.next_key);
 }
 
 std::string write_site_link(const SiteLink& link) {

@@ -81,6 +81,7 @@ void fields(Codec& codec, SiteState& state) {
     codec.field("outdated_wish", state.outdated_wish);
     codec.field("former_data", former);
     codec.field("secrets", state.secrets);
+    codec.field("key_step", state.key_step);
     if (!codec.reads()) return;
     if (const auto time = parse_iso(requested)) state.requested = *time;
     state.leaving = MemberName(leaving);
@@ -109,6 +110,7 @@ void fields(Codec& codec, SiteReport& report) {
     milliseconds_field(codec, "delay_ms", report.delay);
     codec.field("logical_slots", report.logical_slots);
     codec.field("accounts", report.accounts);
+    codec.field("key_step", report.key_step);
     codec.field("requests", report.requests);
     codec.field("wish", report.wish);
     codec.field("leaving", report.leaving);

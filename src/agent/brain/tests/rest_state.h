@@ -120,6 +120,7 @@ class NotedCommands : public Commands, public UpgradeCommands, public SiteComman
     void fail_over(api::SiteFailover consent, Answer answer) override {
         note(fmt::format("site failover {}", consent.term), answer);
     }
+    void replace_key(Answer answer) override { note("replace the key", answer); }
     void exchange(std::string message, Answer answer) override { note("exchange " + message, answer); }
     void piece(const std::string& secret, std::size_t number, Answer answer) override {
         calls.push_back(fmt::format("piece {} secret={}", number, secret));
