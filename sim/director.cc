@@ -102,6 +102,7 @@ constexpr Verb kVerbs[] = {
     {"read-only", 1, Effect::disturbs, [](Director& d, const Names& n) { d.let_write(n[0], false); }},
     {"writable", 1, Effect::calms, [](Director& d, const Names& n) { d.let_write(n[0], true); }},
     {"take-address", 2, Effect::disturbs, [](Director& d, const Names& n) { d.take_address(n[0], n[1]); }},
+    {"lose-address", 1, Effect::disturbs, [](Director& d, const Names& n) { d.lose_address(n[0]); }},
     {"break", 1, Effect::disturbs,
      [](Director& d, const Names& n) { d.member(n[0]).server().let_start(false); }},
     {"repair", 1, Effect::calms,
@@ -258,6 +259,10 @@ void Director::let_write(const std::string& name, bool may) {
 
 void Director::take_address(const std::string& of, const std::string& by) {
     cluster_.world.network.give_address(static_cast<int>(index(of)), static_cast<int>(index(by)));
+}
+
+void Director::lose_address(const std::string& of) {
+    cluster_.world.network.give_address(static_cast<int>(index(of)), Network::kNobody);
 }
 
 void Director::failover(const std::string& candidate) {

@@ -27,6 +27,7 @@
 //     stall-watch A             A's watch of the store shows nothing new, and no error
 //     read-only A, writable A   the store lets A read only; no more
 //     take-address A B          who asks the agent of A comes to B
+//     lose-address A            who asks the agent of A gets no answer; A still reaches the others
 //     promote-cluster A         the standby cluster takes writes from now on, as A is told
 //     demote-cluster A          it follows its remote primary again
 //     follows A B               A streams from B, or it is a violation; `does-not-lead A`: the same
@@ -86,6 +87,7 @@ class Director {
     void check_follows(const std::string& standby, const std::string& source);
     void stall_watch(const std::string& name);
     void let_write(const std::string& name, bool may);
+    void lose_address(const std::string& of);
     void take_address(const std::string& of, const std::string& by);
     Member& member(const std::string& name) { return *cluster_.members[index(name)]; }
 

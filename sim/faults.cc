@@ -357,10 +357,9 @@ void Faults::split(int) {
 // Another member gets the address of this one, or the two exchange addresses.
 void Faults::take_address(int i) {
     const int by = anybody();
-    if (by == i) return;
     Network& network = cluster_.world.network;
-    network.give_address(i, by);
-    if (dice_.chance(0.5)) network.give_address(by, i);
+    network.give_address(i, by == i ? Network::kNobody : by);
+    if (by != i && dice_.chance(0.5)) network.give_address(by, i);
     for_a_while(cluster_.ttl * 3, {i, by}, [&network, i, by] {
         network.give_address(i, i);
         network.give_address(by, by);

@@ -5,6 +5,7 @@
 // it; streams (replication) look again when something has healed.
 //
 // A member's address may be given to another one: then that one gets the questions that were meant for it.
+// Or it is given to nobody: then the member can still ask others, as behind a firewall.
 #pragma once
 
 #include <functional>
@@ -24,6 +25,8 @@ class Network {
           dice_(dice) {
         restore_addresses();
     }
+
+    static constexpr int kNobody = -1;
 
     int store() const { return size_ - 1; }
     bool hears(int to, int from) const { return to == from || cuts_[index(from, to)] == 0; }

@@ -21,7 +21,7 @@ int member_of(const std::string& api_url, int members) {
 }  // namespace
 
 void SimPeers::send(const std::string& api_url, HttpRequest request, Instant deadline,
-                    Done<HttpResponse> done) {
+                    Done<HttpResponse> done, std::optional<Duration> delay) {
     auto question = std::make_shared<Pending<HttpResponse>>(gate_->through(std::move(done)));
     question->deadline = clock_.call_at(
         deadline, [question] { question->answer(fail(ErrorCode::timeout, "the peer does not answer")); });
@@ -29,11 +29,12 @@ void SimPeers::send(const std::string& api_url, HttpRequest request, Instant dea
     const int peer = address < 0 ? address : network_.holder(address);
     if (peer < 0 || !network_.hears(peer, member_)) return;
     request.peer_address = host_of(member_);
-    clock_.after(network_.delay(), [&clock = clock_, &network = network_, rest = rest_, here = member_, peer,
-                                    question, request = std::move(request)]() mutable {
+    clock_.after(delay ? *delay : network_.delay(), [&clock = clock_, &network = network_, rest = rest_,
+                                                     here = member_, peer, delay, question,
+                                                     request = std::move(request)]() mutable {
         if (!network.hears(peer, here)) return;
-        const auto back = [&clock, &network, here, peer, question](Result<HttpResponse> response) {
-            clock.after(network.delay(),
+        const auto back = [&clock, &network, here, peer, delay, question](Result<HttpResponse> response) {
+            clock.after(delay ? *delay : network.delay(),
                         [&network, here, peer, question, response = std::move(response)]() mutable {
                             if (network.hears(here, peer)) question->answer(std::move(response));
                         });
@@ -53,6 +54,20 @@ void SimPeers::ask(const std::string& api_url, Instant deadline, Done<PeerStatus
              if (!response) return done(std::unexpected(response.error()));
              done(api::parse_peer_status(response->body));
          });
+}
+
+// These questions take a fixed time, so that they do not change which delays a seed gives other messages.
+void SimPeers::identify(const std::string& api_url, Instant deadline, Done<PeerAgent> done) {
+    HttpRequest request;
+    request.method = "GET";
+    request.path = "/patroni";
+    send(
+        api_url, std::move(request), deadline,
+        [done = std::move(done)](Result<HttpResponse> response) mutable {
+            if (!response) return done(std::unexpected(response.error()));
+            done(api::parse_peer_agent(response->body));
+        },
+        std::chrono::microseconds(400));
 }
 
 void SimPeers::failsafe(const std::string& api_url, FailsafeMessage message, Instant deadline,

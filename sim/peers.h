@@ -4,6 +4,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 
 #include "cluster/ports/peers.h"
 #include "lib/ports/http.h"
@@ -29,6 +30,7 @@ class SimPeers final : public Peers {
           rest_(std::move(rest)) {}
 
     void ask(const std::string& api_url, Instant deadline, Done<PeerStatus> done) override;
+    void identify(const std::string& api_url, Instant deadline, Done<PeerAgent> done) override;
     void failsafe(const std::string& api_url, FailsafeMessage message, Instant deadline,
                   Done<FailsafeAnswer> done) override;
     void upgrade_piece(const std::string& api_url, const std::string& secret, std::size_t number,
@@ -43,7 +45,8 @@ class SimPeers final : public Peers {
     void next_sign(const std::weak_ptr<Signs>& listener);
     void post(const std::string& api_url, std::string path, std::string body, Instant deadline,
               Done<std::string> done);
-    void send(const std::string& api_url, HttpRequest request, Instant deadline, Done<HttpResponse> done);
+    void send(const std::string& api_url, HttpRequest request, Instant deadline, Done<HttpResponse> done,
+              std::optional<Duration> delay = {});
 
     VirtualClock& clock_;
     Network& network_;

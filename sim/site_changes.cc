@@ -256,7 +256,8 @@ void SiteOperator::replace_key() {
     if (!insist(site, "POST", "/site/rotate")) return;
     if (dice_.chance(0.2)) sites_.ask(1 - site, "POST", "/site/rotate");
     for (std::uint64_t faults = dice_.below(4); faults > 0; --faults) {
-        faults_.strike(static_cast<int>(dice_.below(2 * static_cast<std::uint64_t>(sites_.members_per_site()))));
+        faults_.strike(
+            static_cast<int>(dice_.below(2 * static_cast<std::uint64_t>(sites_.members_per_site()))));
         wait(0ms, dice_.chance(0.7) ? 10ms : 8s);
     }
     const bool switches = dice_.chance(0.2) && request_switchover(from);
@@ -265,7 +266,8 @@ void SiteOperator::replace_key() {
     const bool replaced = sites_.within(10s, [&] {
         const auto one = sites_.status(0), other = sites_.status(1);
         return one && other && one->key_number > before.key_number && one->key_number == other->key_number &&
-               one->key_fingerprint != before.key_fingerprint && one->key_fingerprint == other->key_fingerprint;
+               one->key_fingerprint != before.key_fingerprint &&
+               one->key_fingerprint == other->key_fingerprint;
     });
     if (!replaced && !judge_.found()) judge_.violation("both sites get the same new key", "they have not");
 }

@@ -58,6 +58,11 @@ class Host:
         self._drop("input", "ip", "saddr", other.address)
         self._drop("output", "ip", "daddr", other.address)
 
+    def close_ports(self, *ports):
+        """A firewall drops what other hosts send to these ports. The host's own connections still work."""
+        for port in ports:
+            self._drop("input", "iifname", "eth0", "tcp", "dport", str(port))
+
     def _drop(self, hook, *what):
         chain = f"add chain inet cut {hook} {{ type filter hook {hook} priority 0 ; }}"
         sh(*self.command(["nft", f"add table inet cut; {chain}; add rule inet cut {hook} {' '.join(what)} drop"]))

@@ -8,8 +8,9 @@ import subprocess
 import pytest
 
 from herdtest import paths, processes
-from herdtest.cluster import Cluster
-from herdtest.member import PASSWORDS
+from herdtest.cluster import SHORT_LEASE, Cluster
+from herdtest.member import PASSWORDS, Member
+from herdtest.net import Host, Net, sh
 from herdtest.waiting import wait_for
 
 NAMES = {"a": "DB-1.Example.COM", "b": "db-2." + "a-very-long-subdomain." * 3 + "example.com", "c": "knoten-\u00e4"}
@@ -104,3 +105,73 @@ def test_a_name_that_postgres_would_confuse_is_refused(cluster, leader):
         cluster.spare.start()
         assert "Rename" in wait_for("the refusal", lambda: cluster.spare.status().get("needs_operator"), 10)
         assert not os.path.exists(cluster.spare.data_dir)
+
+
+def copy_of(cluster, member):
+    """Has the data of this member, which is off, and publishes its addresses from another host."""
+    host = Host(cluster.net, "copy", 50)
+    cluster.net.add(host)
+    copy = Member(member.name, host, os.path.join(cluster.directory, "copy"), member.port, member.rest_port)
+    sh("cp", "-a", member.directory, copy.directory)
+    with open(member.config_file) as file:
+        config = json.loads(file.read().replace(member.directory, copy.directory))
+    config["restapi"]["listen"], config["postgresql"]["listen"] = f"0.0.0.0:{member.rest_port}", f"0.0.0.0:{member.port}"
+    copy.write_configuration(config)
+    return copy
+
+
+def sync_state(leader, member):
+    return leader.sql(f"select sync_state from pg_stat_replication where client_addr = '{member.host.address}' and state = 'streaming'")
+
+
+def status_names(cluster, member):
+    told = subprocess.run(cluster.ctl("status"), capture_output=True, text=True, timeout=60, check=False)
+    return told.returncode == 1 and f"cannot reach {member.name} at its address" in told.stdout
+
+
+@pytest.fixture
+def machines():
+    with contextlib.closing(Cluster(dcs={"synchronous_mode": "quorum"}, net=Net, lease=SHORT_LEASE)) as cluster:
+        cluster.start()
+        wait_for("two voters", lambda: voters(cluster) == 2)
+        yield cluster
+
+
+def test_a_copy_of_a_member_confirms_nothing_and_gives_way_to_the_original(machines):
+    leader, (other, original) = machines.leader(), machines.standbys()
+    writer = machines.writes()
+    original.kill_all()
+    original.host.cut()
+    leader.sql(f"select pg_terminate_backend(pid) from pg_stat_replication where client_addr = '{original.host.address}'")
+    wait_for("one voter", lambda: machines.etcd.record("/service/test/sync")["sync_standby"] == other.name)
+    with contextlib.closing(copy_of(machines, original)) as copy:
+        copy.start()
+        wait_for("the copy to stream", lambda: sync_state(leader, copy), 60)
+        wait_for("the status to name it", lambda: status_names(machines, original) or sync_state(leader, copy) != "async")
+        assert sync_state(leader, copy) == "async"
+
+        original.host.heal()
+        original.start()
+        wait_for("the copy to give way", lambda: "is a copy" in copy.status()["needs_operator"], 30)
+        wait_for("the original to vote", lambda: voters(machines) == 2 and sync_state(leader, original) == "quorum", 60)
+        assert not status_names(machines, original) and "xlog" not in copy.status()
+        copy.process.terminate()
+        assert copy.process.wait(15) == 0
+    leader.kill_all()
+    machines.wait_leader(other_than=leader)
+    writer.wait_for_a_write()
+    assert writer.finish()["lost"] == 0
+
+
+def test_a_voter_behind_a_new_firewall_leaves_the_set_and_the_lock_to_the_other_standby(machines):
+    leader, (other, hidden) = machines.leader(), machines.standbys()
+    writer = machines.writes()
+    hidden.host.close_ports(hidden.port, hidden.rest_port)
+    wait_for("one voter", lambda: sync_state(leader, hidden) == "async", 45)
+    assert status_names(machines, hidden)
+    leader.kill_all()
+    assert machines.wait_leader(other_than=leader) is other
+    writer.wait_for_a_write()
+    assert writer.finish()["lost"] == 0
+    hidden.host.heal()
+    wait_for("it to vote again", lambda: sync_state(other, hidden) == "quorum", 45)

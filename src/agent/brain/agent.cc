@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "agent/brain/gate.h"
 #include "agent/brain/upgrade_recollection.h"
 #include "agent/ha/failsafe.h"
@@ -45,6 +47,7 @@ Agent::Agent(AgentConfig config, Ports ports, std::move_only_function<void(std::
       questions_(config.scope, ports.peers, ports.postgres, ports.clock, ports.log, [this] { changed(); }),
       // What is known of PostgreSQL here may be from before the leader has died.
       leader_watch_(ports.peers, ports.clock, ports.log, [this] { instance_.observe(); }),
+      address_watch_(ports.peers, ports.clock, ports.log, [this] { changed(); }),
       publisher_(config.name, mirror_, lease_, ports.clock),
       slots_(state_, mirror_, instance_, ports.clock, ports.log) {
     requests_.on_order = [this](JsonObject order) {
@@ -57,6 +60,7 @@ Agent::Agent(AgentConfig config, Ports ports, std::move_only_function<void(std::
     state_.config = std::move(config);
     own_postgres_ = state_.config.postgres;
     delay_.configure(state_.config.tags);
+    state_.agent_id = fmt::format("{:016x}", ports_.random.next());
     state_.started = ports_.clock.now();
     state_.seen.now = state_.started;
     state_.seen.failsafe_unsure_until = state_.started + DynamicConfig{}.ttl;
@@ -119,7 +123,7 @@ void Agent::step() {
     // Act: actions.cc. The lease comes after the actions, because one of them says whether to keep the lock.
     renew_lock_ = false;
     for (const ha::Action& action : decision.actions) perform(action, decision);
-    lease_.tick(renew_lock_);
+    if (!state_.seen.displaced) lease_.tick(renew_lock_);
     if (Instant until = ha::confirmed_until(state_.seen); until > ports_.clock.now() && !state_.paused())
         lease_.extend(until);
     state_.decision = std::move(decision);
@@ -184,6 +188,7 @@ void Agent::observe() {
     delay_.see(state_);
     observe_self();
     observe_leader();
+    address_watch_.see(state_);
     observe_sync_record();
     observe_failsafe();
     state_.store_last_seen = mirror_.last_seen();
@@ -311,7 +316,8 @@ void Agent::schedule(std::optional<Instant> wake) {
 
 void Agent::warn_of_watchdog(std::string warning) {
     if (warning.empty()) return void(state_.troubles.erase("watchdog"));
-    if (std::exchange(state_.troubles["watchdog"], warning) != warning) ports_.log.warning("watchdog", warning);
+    if (std::exchange(state_.troubles["watchdog"], warning) != warning)
+        ports_.log.warning("watchdog", warning);
 }
 
 void Agent::shutdown(Then done) {

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "agent/brain/address_watch.h"
 #include "agent/brain/callbacks.h"
 #include "agent/brain/commands.h"
 #include "agent/brain/delayed_standby.h"
@@ -163,6 +164,7 @@ class Agent {
     Instance instance_;
     Questions questions_;
     LeaderWatch leader_watch_;
+    AddressWatch address_watch_;
     Publisher publisher_;
     SlotKeeper slots_;
     TakeoverClock takeover_clock_;

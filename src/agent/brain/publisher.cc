@@ -185,6 +185,9 @@ Member describe_member(const AgentState& state, const ha::Memory& memory) {
     member.site_key_step = state.site_key_step;
     member.operations = exclusive_operations(state);
     member.qualifies_names = !config.tags.plain_application_name;
+    member.agent_id = state.agent_id;
+    for (const auto& [name, reach] : seen.reaches)
+        if (reach == Reach::unreachable || reach == Reach::moved) member.unreachable.push_back(name.text());
     member.era = seen.cluster ? seen.cluster->era.number : 0;
     member.upgrade = ha::upgrade_report(seen, memory);
     if (memory.asks_leader) member.asks_leader = ha::question_to_leader(memory);
@@ -237,7 +240,7 @@ void Publisher::put(const std::string& key, std::string value, LeaseId lease) {
 }
 
 void Publisher::publish(AgentState& state, const std::map<std::string, Lsn>& slots) {
-    if (!mirror_.view() || !mirror_.ok() || lease_.id().value() == 0) return;
+    if (!mirror_.view() || !mirror_.ok() || lease_.id().value() == 0 || state.seen.displaced) return;
     Instant now = clock_.now();
     bool positions_due = now - positions_written_ >= std::min<Duration>(state.seen.config.loop_wait, 10s);
     if (positions_due) positions_written_ = now;

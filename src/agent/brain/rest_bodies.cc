@@ -86,6 +86,7 @@ void add_agent(api::MemberStatus& status, const AgentState& state) {
     status.crashed_lately = state.published.crashed_lately;
     status.watchdog_failed = !state.seen.watchdog_usable;
     status.room = state.seen.pg.room;
+    status.agent_id = state.agent_id;
     status.agent = {std::string(kPatroniVersion), state.config.scope, state.config.name.text()};
 }
 

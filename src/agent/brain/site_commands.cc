@@ -176,9 +176,13 @@ void Sites::fail_over(api::SiteFailover consent, Commands::Answer answer) {
 void Sites::replace_key(Commands::Answer answer) {
     if (auto refused = refusal(true)) return answer(std::move(*refused));
     if (!state_.leads()) return answer({409, "This member is not the leader."});
-    const auto refuse = [&](const std::string& why) { answer({409, fmt::format("Cannot replace the key: {}.", why)}); };
+    const auto refuse = [&](const std::string& why) {
+        answer({409, fmt::format("Cannot replace the key: {}.", why)});
+    };
     const auto refuse_for = [&](const std::string& member) {
-        refuse(member + " runs an earlier release, has no password in restapi.authentication, or cannot decrypt the link");
+        refuse(member +
+               " runs an earlier release, has no password in restapi.authentication, or cannot decrypt the "
+               "link");
     };
     for (const auto& [name, member] : state_.seen.cluster->members)
         if (!member.site_key_step) return refuse_for(name.text());
@@ -199,8 +203,7 @@ void Sites::replace_key(Commands::Answer answer) {
 }
 
 void Sites::exchange(std::string text, Commands::Answer answer) {
-    const auto theirs =
-        keyring_.current() ? site::open_message(text, *keyring_.current()) : std::nullopt;
+    const auto theirs = keyring_.current() ? site::open_message(text, *keyring_.current()) : std::nullopt;
     if (!theirs || theirs->report.site != site()->other)
         return answer({403, "that cluster is not linked with this site, or has removed it"});
     contact_.hear_question(*theirs, site()->term.number);

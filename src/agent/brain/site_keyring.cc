@@ -33,10 +33,11 @@ void SiteKeyring::step() {
         if (opened_) secrets_ = std::move(opened);
     }
     if (secrets_) secrets_->replica = site && !site->is_primary();
-    trouble_ = site && is_outdated()
-                   ? fmt::format("this member cannot decrypt the link, as its replication password {}differs from the site's",
-                                 site->key_step > 0 ? "or the password of its REST API " : "")
-                   : "";
+    trouble_ = site && is_outdated() ? fmt::format(
+                                           "this member cannot decrypt the link, as its replication password "
+                                           "{}differs from the site's",
+                                           site->key_step > 0 ? "or the password of its REST API " : "")
+                                     : "";
     if (!host_ || secrets_ == kept_ || !state_.seen.cluster) return;
     if (const Status kept = host_->keep_secrets(secrets_))
         kept_ = secrets_;

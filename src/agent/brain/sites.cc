@@ -252,7 +252,8 @@ void Sites::ask() {
     site::Message own = message(recent_report(), random_text());
     // The answer to the other site's own question has them instead.
     const std::size_t copies = secrets->next_key.empty() ? 1 : 2;
-    if (own.accounts && copies * to_text(*own.accounts).size() > kLargestAccountsInRequest) own.accounts.reset();
+    if (own.accounts && copies * to_text(*own.accounts).size() > kLargestAccountsInRequest)
+        own.accounts.reset();
     contact_.ask(own, *secrets, std::move(addresses));
 }
 

@@ -26,6 +26,7 @@ inline constexpr std::string_view kPatroniVersion = "4.1.0";
 struct AgentState {
     AgentConfig config;
     std::optional<Build> build;
+    std::string agent_id;   // see Member
     Recollection recalls;   // of the store
     ha::Observation seen;   // the latest
     ha::Decision decision;  // the latest

@@ -112,7 +112,8 @@ void derive_synchronous(Facts& f) {
                          .pg = &f.seen.pg,
                          .noted_lsn = f.seen.sync_noted_lsn,
                          .user_names = configured == f.seen.config.parameters.end() ? "" : configured->second,
-                         .naming = {f.seen.self.qualifier, &f.view.members}};
+                         .naming = {f.seen.self.qualifier, &f.view.members},
+                         .reaches = f.seen.reaches};
     if (f.standby) f.before_promotion = syncrep::before_promotion(input);
     // A primary that may lack commits must not remove the standbys that have them from the set.
     if (!f.seen.pg.primary() || !f.memory.wal.trusted()) return;

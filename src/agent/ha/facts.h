@@ -57,6 +57,7 @@ struct RaceFacts {
     std::optional<MemberName> undecided;  // it still reads its own WAL, and may have more
     std::optional<MemberName> missing;    // a former voter that may have more WAL
     std::optional<MemberName> source;     // has more WAL and may not lead, so this member fetches from it
+    std::optional<MemberName> reachable;  // could lead without a loss, while this member is unreachable
     bool votes_suffice = true;            // with quorum commit: no acknowledged commit is missing here
     bool synchronous_set_allows = true;   // this member has what `sync` promises, or there is none
     bool lags = false;                    // by more than maximum_lag_on_failover

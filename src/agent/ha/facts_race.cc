@@ -56,9 +56,9 @@ bool has_all_of_a_bystander(const Facts& f) {
 }
 
 // For a moment after the leader has gone, a member waits for one that might be the better leader.
-bool is_early(const Facts& f) {
+bool is_early(const Facts& f, Duration moment = kBetterPlaced) {
     const auto since = f.takeover.misses_leader ? f.memory.missed_since : f.memory.unlocked_since;
-    return since && f.now < *since + kBetterPlaced;
+    return since && f.now < *since + moment;
 }
 
 // This member also goes by its record, so that all members rank it alike.
@@ -177,6 +177,14 @@ bool leads_alone(const Facts& f) {
            sync.quorum >= static_cast<int>(sync.standbys.size());
 }
 
+// The other member may be unable to lead for a reason that its answer does not show, so the wait is limited.
+bool leaves_the_lock_to(const Facts& f, const PeerAnswer& answer) {
+    if (!f.seen.unreachable || f.primary || !answer.position.lsn.valid()) return false;
+    const bool has_no_commit_alone = f.synchronous && !in_synchronous_set(f, f.self());
+    return (has_no_commit_alone || !is_ahead(f.position, answer.position)) &&
+           is_early(f, std::min<Duration>(kHandover, f.seen.config.ttl));
+}
+
 void compare_with(Facts& f, const MemberName& name, const PeerAnswer& answer) {
     RaceFacts& race = f.race;
     if (answer.reachable && !answer.in_recovery) {
@@ -197,6 +205,7 @@ void compare_with(Facts& f, const MemberName& name, const PeerAnswer& answer) {
     bool former_leader = f.view.sync.leader == f.self() && f.synchronous;
     if (equal && !former_leader && is_better_placed(f, name, answer) && !race.preferred)
         race.preferred = name;
+    if (leaves_the_lock_to(f, answer)) race.reachable = name;
 }
 
 // Whether a member may lead without the store, so that we do not see it. It does not if it says so itself, or

@@ -14,6 +14,7 @@
 
 #include "cluster/model/cluster.h"
 #include "cluster/model/postgres_state.h"
+#include "cluster/model/reach.h"
 #include "lib/base/lsn.h"
 #include "lib/base/strong.h"
 #include "lib/base/time.h"
@@ -291,6 +292,11 @@ struct Observation {
     std::optional<Instant> lease_given_up;  // when the store was told that this agent ends
 
     std::optional<Rehearsal> rehearsal;
+
+    // --- whether members are at the addresses that they publish
+    Reaches reaches;           // of the others, while this member leads
+    bool unreachable = false;  // this member
+    bool displaced = false;    // another agent with this member's name and record answers at its address
 
     // --- the others
     std::map<MemberName, Instant> last_in_store;  // also of members whose record has ended

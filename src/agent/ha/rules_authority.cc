@@ -25,6 +25,21 @@ bool recovers_too_long(const Facts& f) {
 }
 
 constexpr Rule kAuthority[] = {
+    {"another-agent-is-this-member",
+     "Another agent runs under this member's name at this member's address, so this one is a copy. It stops "
+     "PostgreSQL, even if the cluster is paused, and stays out of the cluster until it is restarted.",
+     "Who counts as a member", false, [](const Facts& f) { return f.seen.displaced; },
+     [](const Facts& f, Decision& d) {
+         say(d,
+             "Another member named {} is running at the address that this one publishes. If this machine "
+             "is a copy, give it a name and addresses of its own, and restart its agent.",
+             f.self().text());
+         d.needs_operator = true;
+         if (!f.down && !f.stopping) act(d, Stop{StopKind::immediate});
+         if (f.down && !f.seen.lease_given_up) act(d, GiveUpLease{});
+         if (f.down && f.seen.lease_given_up && f.seen.asked.to_end) act(d, EndAgent{});
+     }},
+
     {"another-leads",
      "PostgreSQL is running as a primary, but another member holds the lock. It is stopped immediately.",
      "The lease and the guard", true,

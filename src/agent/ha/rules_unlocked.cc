@@ -275,6 +275,14 @@ constexpr Rule kRace[] = {
          stay_out_because(f, d, *f.race.preferred, "has as much WAL and is preferred");
      }},
 
+    {"reachable-peer-goes-first",
+     "This member cannot be reached at its address, and another member can take over without a loss. That "
+     "member gets ten seconds to do so.",
+     "Who counts as a member", false, [](const Facts& f) { return f.race.reachable && !f.request.wants_me; },
+     [](const Facts& f, Decision& d) {
+         stay_out_because(f, d, *f.race.reachable, "can be reached at its address, unlike this member");
+     }},
+
     {"voters-may-keep-the-last-leader",
      "The last leader may still be running without the store. Too few members of the synchronous set have "
      "confirmed that they do not support it. This also blocks a manual failover, until failsafe_mode is "

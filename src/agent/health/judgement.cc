@@ -66,6 +66,7 @@ class Inspection {
                 inspect_leader(member);
             else if (!is_silent(name))
                 inspect_standby(member);
+        name_the_unreachable();
         miss_members();
         if (view_.leader_member() && (view_.members.size() > 1 || somebody_is_gone_)) seek_successor();
         if (config_.pause)
@@ -202,6 +203,20 @@ class Inspection {
                 fmt::format("{} is still on timeline {}, but the leader is on timeline {}.", name,
                             member.timeline->value, leader->timeline->value),
                 kSeePostgresLog);
+    }
+
+    // Whoever asks for the status may reach a member that the leader does not, or the original of a copy.
+    void name_the_unreachable() {
+        const Member* leader = view_.leader_member();
+        if (!leader) return;
+        for (const std::string& name : leader->unreachable)
+            if (const Member* member = view_.member(MemberName(name)))
+                add(Kind::member_down, member->name,
+                    fmt::format("The leader {} cannot reach {} at its address {}.", leader->name.text(), name,
+                                member->api_url),
+                    "Check its restapi.connect_address and its firewall, and whether a copy of its machine "
+                    "is "
+                    "running elsewhere.");
     }
 
     static bool gets_wal(const Member& member) { return member.streams() || member.tags.nostream; }

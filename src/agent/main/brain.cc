@@ -190,7 +190,8 @@ Status Brain::prepare() {
     const Upstream upstream = found_upstream(config_.postgres);
     PGHERD_TRY(auto guard, guard::Client::from_environment());
     guard.on_status([this](const guard::GuardStatus& status) {
-        if (std::exchange(watchdog_, status.watchdog) != status.watchdog) check_watchdog_at(loop_.clock().now());
+        if (std::exchange(watchdog_, status.watchdog) != status.watchdog)
+            check_watchdog_at(loop_.clock().now());
     });
     PGHERD_TRY(postgres_, postgres::LocalPostgres::create(loop_, config_, std::move(guard), log_));
     if (!postgres_runs())

@@ -68,15 +68,18 @@ std::string sealing_password(const PostgresConfig& config) {
     return config.replication.own_password.value_or(config.replication.password);
 }
 
-Result<std::string> seal_secrets(SiteSecrets secrets, const PostgresConfig& config, std::string_view rest_password) {
+Result<std::string> seal_secrets(SiteSecrets secrets, const PostgresConfig& config,
+                                 std::string_view rest_password) {
     const std::string password = sealing_password(config);
     if (password.empty())
         return invalid("a second site requires a password in postgresql.authentication.replication");
     secrets.replica = false;  // the state tells
-    return seal_json(secrets, secrets.key_step() == 0 ? password : hmac_sha256(password, rest_password), kForSecrets);
+    return seal_json(secrets, secrets.key_step() == 0 ? password : hmac_sha256(password, rest_password),
+                     kForSecrets);
 }
 
-std::optional<SiteSecrets> open_secrets(std::string_view text, const PostgresConfig& config, std::string_view rest_password) {
+std::optional<SiteSecrets> open_secrets(std::string_view text, const PostgresConfig& config,
+                                        std::string_view rest_password) {
     const std::string password = sealing_password(config);
     if (auto secrets = open_json<SiteSecrets>(text, password, kForSecrets)) return secrets;
     return open_json<SiteSecrets>(text, hmac_sha256(password, rest_password), kForSecrets);

@@ -34,7 +34,8 @@ SiteSecrets follow_key_change(SiteSecrets secrets, const SiteReport& own, const 
     }
     if (!theirs.offer || theirs.offer->number != secrets.key_number + 1 || !own.key_step) return secrets;
     const std::string private_key = secrets.replaces_key() ? secrets.private_key : draw();
-    if (const auto agreed = agreed_secret(private_key, base64_decode(theirs.offer->public_key).value_or(""))) {
+    if (const auto agreed =
+            agreed_secret(private_key, base64_decode(theirs.offer->public_key).value_or(""))) {
         secrets.private_key = private_key;
         secrets.next_key = base64_encode(hmac_sha256(secrets.key, *agreed));
     }

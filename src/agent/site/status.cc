@@ -144,7 +144,8 @@ std::optional<Finding> caution(const Picture& p, const api::SiteStatus& status) 
     if (!state.is_primary() && !status.other_takes_writes)
         return Finding{fmt::format("the primary site {} accepts no writes", state.other),
                        "Run `pgherd ctl status` there."};
-    if (p.secrets && (p.secrets->replaces_key() || (status.key_number && p.own.key_step != p.other->key_step)))
+    if (p.secrets &&
+        (p.secrets->replaces_key() || (status.key_number && p.own.key_step != p.other->key_step)))
         return Finding{"the key of the link is being replaced",
                        "If this persists, check that all members of each site run this release, and have the "
                        "same password for the REST API."};

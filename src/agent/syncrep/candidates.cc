@@ -1,6 +1,7 @@
 #include "agent/syncrep/candidates.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "cluster/model/damaged.h"
 #include "lib/base/text.h"
@@ -35,6 +36,24 @@ bool suitable(const Input& input, const Member& member) {
     // It will soon stream from another standby, and stop acknowledging commits here.
     const MemberName& source = member.tags.replicatefrom;
     return source.empty() || source == input.self || rows_of(input, source).empty();
+}
+
+enum class Use { freely, as_last_resort, never };
+
+// A candidate cannot ask an unreachable voter for its position, and may get the answer of another copy of it.
+// But a leader that reaches no standby may be at fault itself, and without a voter no failover is possible at
+// all. So the only standby is given up just if it may be a copy, and if commits can go on without it.
+Use use_by_address(const Input& input, const MemberName& name) {
+    const auto found = input.reaches.find(name);
+    if (found == input.reaches.end()) return Use::freely;
+    const bool votes = input.record->contains(name);
+    switch (found->second) {
+        case Reach::unknown: return votes ? Use::freely : Use::never;
+        case Reach::silent: return votes ? Use::freely : Use::as_last_resort;
+        case Reach::unreachable: return Use::as_last_resort;
+        case Reach::moved: return input.config->synchronous_mode_strict ? Use::as_last_resort : Use::never;
+    }
+    std::unreachable();
 }
 
 int standing(const ReplicationRow& row) {
@@ -83,6 +102,9 @@ std::vector<Candidate> candidates(const Input& input) {
         found.push_back({name, member.tags.may_lead(), !is_damaged(member.tags),
                          member.tags.sync_priority.value_or(1), standing(row), row.flush_lsn});
     }
+    const auto use = [&](const Candidate& c) { return use_by_address(input, c.name); };
+    const Use worst = std::ranges::count(found, Use::freely, use) > 0 ? Use::freely : Use::as_last_resort;
+    std::erase_if(found, [&](const Candidate& c) { return use(c) > worst; });
     if (const std::int64_t limit = input.config->maximum_lag_on_syncnode; limit > 0) {
         Lsn best;
         for (const Candidate& c : found) best = std::max(best, acknowledged(input, c.name));

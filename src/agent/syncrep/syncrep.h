@@ -21,6 +21,7 @@
 #include "agent/syncrep/receivers.h"
 #include "cluster/model/cluster.h"
 #include "cluster/model/postgres_state.h"
+#include "cluster/model/reach.h"
 #include "lib/base/lsn.h"
 #include "lib/base/strong.h"
 
@@ -48,6 +49,7 @@ struct Input {
     std::optional<Lsn> noted_lsn;
     std::string user_names;  // what users have configured, for the time when synchronous mode is off
     Naming naming = {};
+    Reaches reaches = {};
 };
 
 struct Done {};      // the set is as it should be

@@ -149,7 +149,8 @@ Status replace_site_key(Context& context) {
     PGHERD_TRY(const std::int64_t number, parse_int(trim(answer)));
     PGHERD_TRY(const api::SiteStatus after,
                await_sites(context, [&](const api::SiteStatus& now) { return now.key_number >= number; }));
-    context.say("{} and {} use a new key, with the fingerprint {}", after.name, after.other, after.key_fingerprint);
+    context.say("{} and {} use a new key, with the fingerprint {}", after.name, after.other,
+                after.key_fingerprint);
     context.say("Check that `pgherd ctl site status` shows the same fingerprint on {}", after.other);
     context.say("The old link also contains the passwords of pgherd's accounts, so change those next");
     return {};

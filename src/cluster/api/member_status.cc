@@ -87,7 +87,13 @@ void agent_fields(Codec& codec, MemberStatus& status) {
     codec.field("crashed_lately", status.crashed_lately);
     codec.field("watchdog_failed", status.watchdog_failed);
     codec.field("room", status.room);
+    codec.field("agent_id", status.agent_id);
     codec.always("patroni", status.agent);
+}
+
+PeerIdentity sender_of(const MemberStatus& status) {
+    return {MemberName(status.agent.name), status.agent.scope,
+            SystemId(parse_uint(status.database_system_identifier).value_or(0))};
 }
 
 }  // namespace
@@ -159,8 +165,7 @@ Result<PeerStatus> parse_peer_status(std::string_view body) {
     if (!status.xlog) return invalid("its WAL position is unknown (no \"xlog\" in the response)");
     const WalStatus& wal = *status.xlog;
     PeerStatus peer;
-    peer.from = {MemberName(status.agent.name), status.agent.scope,
-                 SystemId(parse_uint(status.database_system_identifier).value_or(0))};
+    peer.from = sender_of(status);
     peer.state = status.unresponsive ? MemberState::stopped : status.state;
     peer.role = status.role;
     peer.in_recovery = !wal.location && status.role != Role::primary;
@@ -184,6 +189,11 @@ Result<PeerStatus> parse_peer_status(std::string_view body) {
     peer.era = status.era;
     peer.recalls = parse_recollection(status.recalls);
     return peer;
+}
+
+Result<PeerAgent> parse_peer_agent(std::string_view body) {
+    PGHERD_TRY(const MemberStatus status, parse_member_status(body));
+    return PeerAgent{sender_of(status), status.agent_id};
 }
 
 }  // namespace pgherd::api

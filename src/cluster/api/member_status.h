@@ -118,6 +118,7 @@ struct MemberStatus {
     bool crashed_lately = false;
     bool watchdog_failed = false;
     std::optional<std::uint64_t> room;
+    std::string agent_id;  // see Member
     AgentIdentity agent;
 
     bool running() const { return state == MemberState::running && !unresponsive; }
@@ -139,5 +140,7 @@ void fields(Codec& codec, MemberStatus& status);
 Result<MemberStatus> parse_member_status(std::string_view body);
 // What an election needs of that body. Fails if it has no WAL position; the peer then counts as unreachable.
 Result<PeerStatus> parse_peer_status(std::string_view body);
+// Who has sent that body, whether or not its PostgreSQL runs.
+Result<PeerAgent> parse_peer_agent(std::string_view body);
 
 }  // namespace pgherd::api

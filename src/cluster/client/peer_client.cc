@@ -29,6 +29,14 @@ void HttpPeers::ask(const std::string& api_url, Instant deadline, Done<PeerStatu
     client_.call("GET", api_url, "patroni" + question, {}, deadline, std::move(answered));
 }
 
+void HttpPeers::identify(const std::string& api_url, Instant deadline, Done<PeerAgent> done) {
+    auto answered = [done = std::move(done)](Result<HttpClientResponse> response) mutable {
+        if (!response) return done(std::unexpected(std::move(response).error()));
+        done(api::parse_peer_agent(response->body));
+    };
+    client_.call("GET", api_url, "patroni", {}, deadline, std::move(answered));
+}
+
 void HttpPeers::failsafe(const std::string& api_url, FailsafeMessage message, Instant deadline,
                          Done<FailsafeAnswer> done) {
     auto answered = [url = api_url, done = std::move(done)](Result<HttpClientResponse> response) mutable {

@@ -13,6 +13,7 @@ class HttpPeers final : public Peers {
     void use_credentials(const CtlConfig& config) { client_.use_credentials(config); }
 
     void ask(const std::string& api_url, Instant deadline, Done<PeerStatus> done) override;
+    void identify(const std::string& api_url, Instant deadline, Done<PeerAgent> done) override;
     void failsafe(const std::string& api_url, FailsafeMessage message, Instant deadline,
                   Done<FailsafeAnswer> done) override;
     void upgrade_piece(const std::string& api_url, const std::string& secret, std::size_t number,

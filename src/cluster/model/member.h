@@ -139,7 +139,12 @@ struct Member {
     // the store loses records.
     std::optional<std::int64_t> era;
     std::optional<UpgradeReport> upgrade;  // pgherd's own key, while a major upgrade is under way
-    JsonObject unknown;                    // keys of a newer or a foreign member
+    // The next two are pgherd's own keys (docs/internals/ha.md, "Who counts as a member"). The agent draws
+    // its id when it starts, so a copy of the member has another one.
+    std::string agent_id;
+    std::vector<std::string>
+        unreachable;     // of the leader: the members that it cannot reach at their addresses
+    JsonObject unknown;  // keys of a newer or a foreign member
 
     bool running() const { return state == MemberState::running; }
     bool streams() const { return replication_state == kStreaming; }

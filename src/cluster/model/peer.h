@@ -28,6 +28,12 @@ struct PeerIdentity {
 // `"c3" of the cluster "demo" (system id 7123)`
 std::string to_string(const PeerIdentity& identity);
 
+// Which agent answers at an address.
+struct PeerAgent {
+    PeerIdentity member;
+    std::string id;  // see Member::agent_id
+};
+
 // What GET /patroni says. The status code does not matter, the body does.
 struct PeerStatus {
     PeerIdentity from;

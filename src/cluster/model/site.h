@@ -68,7 +68,7 @@ struct SiteState {
     std::string outdated_wish = {};
     std::vector<SystemId> former_data = {};  // that was replaced by a copy of the other site's
     std::string secrets = {};                // SiteSecrets, encrypted
-    std::int64_t key_step = 0;  // their key_step(), for a member that cannot decrypt them
+    std::int64_t key_step = 0;               // their key_step(), for a member that cannot decrypt them
 
     bool is_primary() const { return term.primary == name; }
     std::int64_t next_own_term() const {

@@ -216,6 +216,8 @@ Result<Member> parse_member(const MemberName& name, std::string_view value) {
     fields.flag("qualifies_names", member.qualifies_names);
     fields.flag("knows_sites", member.knows_sites);
     fields.take("operations", [&](const Json& value) { return Codec::decode(value, member.operations); });
+    fields.text("agent_id", member.agent_id);
+    fields.take("unreachable", [&](const Json& value) { return Codec::decode(value, member.unreachable); });
     fields.take("asks_leader", [&](const Json& question) {
         member.asks_leader = scalar_int(question);
         return member.asks_leader.has_value();
@@ -290,6 +292,8 @@ std::string write_member(const Member& member) {
     if (member.knows_sites) object["knows_sites"] = true;
     if (member.site_key_step) object["site_key_step"] = *member.site_key_step;
     if (!member.operations.empty()) object["operations"] = Codec::encode(member.operations);
+    if (!member.agent_id.empty()) object["agent_id"] = member.agent_id;
+    if (!member.unreachable.empty()) object["unreachable"] = Codec::encode(member.unreachable);
     if (member.asks_leader) object["asks_leader"] = *member.asks_leader;
     if (!member.answered.empty()) object["answered"] = to_json(member.answered);
     if (member.era) object["era"] = *member.era;

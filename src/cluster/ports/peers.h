@@ -22,6 +22,10 @@ class Peers {
     virtual ~Peers() = default;
     // `api_url` as published by the member ("http://10.0.0.1:8008/patroni"), with a query if there is one.
     virtual void ask(const std::string& api_url, Instant deadline, Done<PeerStatus> done) = 0;
+    // Asks which agent is at this address.
+    virtual void identify(const std::string& /*api_url*/, Instant /*deadline*/, Done<PeerAgent> done) {
+        done(fail(ErrorCode::invalid, "these members do not identify themselves"));
+    }
     // Succeeds only when the peer has accepted; ErrorCode::conflict: it has refused.
     virtual void failsafe(const std::string& api_url, FailsafeMessage message, Instant deadline,
                           Done<FailsafeAnswer> done) = 0;

@@ -69,7 +69,8 @@ void take_site_passwords(const Observed& observed, const JsonObject& secret, Sec
                           std::pair{"replication-password", &accounts.replication},
                           std::pair{"rewind-password", &accounts.rewind}};
     for (const auto& [key, user] : keys) user->password = first_line(secret_value(secret, key));
-    auto secrets = site::open_secrets(state->secrets, accounts, first_line(secret_value(secret, "restapi-password")));
+    auto secrets =
+        site::open_secrets(state->secrets, accounts, first_line(secret_value(secret, "restapi-password")));
     if (!secrets) return;
     secrets->replica = !state->is_primary();
     use_site_accounts(accounts, *secrets);

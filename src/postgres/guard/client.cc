@@ -37,7 +37,8 @@ Client::~Client() {
     if (fd_ >= 0) ::close(fd_);
 }
 
-Client::Client(Client&& other) noexcept : fd_(std::exchange(other.fd_, -1)), sequence_(other.sequence_), tell_(std::move(other.tell_)) {}
+Client::Client(Client&& other) noexcept
+    : fd_(std::exchange(other.fd_, -1)), sequence_(other.sequence_), tell_(std::move(other.tell_)) {}
 
 Result<Client> Client::from_environment() {
     const char* text = std::getenv(kFdVariable);

@@ -83,9 +83,10 @@ WatchdogStatus Watchdog::status() const {
 Status inspect_watchdog(const std::string& device, Duration remaining, bool held, const std::string& sysfs) {
     struct stat file{};
     if (::stat(device.c_str(), &file) != 0)
-        return fail(fmt::format("cannot find {}: {}. Load a watchdog driver such as softdog, or correct "
-                                "watchdog.device",
-                                device, std::strerror(errno)));
+        return fail(
+            fmt::format("cannot find {}: {}. Load a watchdog driver such as softdog, or correct "
+                        "watchdog.device",
+                        device, std::strerror(errno)));
     const auto attributes = S_ISCHR(file.st_mode) ? watchdog_attributes(file.st_rdev, sysfs) : std::nullopt;
     if (!attributes) return fail(device + " is not a watchdog device. Correct watchdog.device");
     if (::faccessat(AT_FDCWD, device.c_str(), W_OK, AT_EACCESS) != 0)
@@ -107,9 +108,10 @@ Status inspect_watchdog(const std::string& device, Duration remaining, bool held
     const int seconds = watchdog_seconds(remaining);
     const std::int64_t longest = parse_int(attribute("max_timeout")).value_or(0);  // 0: no limit
     if (seconds < parse_int(attribute("min_timeout")).value_or(0) || (longest > 0 && seconds > longest))
-        return fail(fmt::format("{} does not support the timeout of {} s that ttl requires. Change ttl, or "
-                                "choose another device",
-                                device, seconds));
+        return fail(
+            fmt::format("{} does not support the timeout of {} s that ttl requires. Change ttl, or "
+                        "choose another device",
+                        device, seconds));
     return {};
 }
 

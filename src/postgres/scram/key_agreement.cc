@@ -14,8 +14,9 @@ constexpr std::size_t kX25519Size = 32;
 using X25519Key = std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)>;
 
 X25519Key x25519_key(decltype(&EVP_PKEY_new_raw_public_key) make, std::string_view bytes) {
-    return {make(EVP_PKEY_X25519, nullptr, reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size()),
-            EVP_PKEY_free};
+    return {
+        make(EVP_PKEY_X25519, nullptr, reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size()),
+        EVP_PKEY_free};
 }
 
 }  // namespace
@@ -24,8 +25,8 @@ std::string public_key_of(std::string_view private_key) {
     const X25519Key own = x25519_key(EVP_PKEY_new_raw_private_key, sha256(private_key));
     std::string bytes(kX25519Size, '\0');
     std::size_t size = bytes.size();
-    const bool made =
-        own && EVP_PKEY_get_raw_public_key(own.get(), reinterpret_cast<unsigned char*>(bytes.data()), &size) == 1;
+    const bool made = own && EVP_PKEY_get_raw_public_key(
+                                 own.get(), reinterpret_cast<unsigned char*>(bytes.data()), &size) == 1;
     return made ? bytes : std::string();
 }
 
@@ -37,9 +38,10 @@ std::optional<std::string> agreed_secret(std::string_view private_key, std::stri
         EVP_PKEY_CTX_new(own.get(), nullptr), EVP_PKEY_CTX_free);
     std::string secret(kX25519Size, '\0');
     std::size_t size = secret.size();
-    const bool agreed = context && EVP_PKEY_derive_init(context.get()) == 1 &&
-                        EVP_PKEY_derive_set_peer(context.get(), other.get()) == 1 &&
-                        EVP_PKEY_derive(context.get(), reinterpret_cast<unsigned char*>(secret.data()), &size) == 1;
+    const bool agreed =
+        context && EVP_PKEY_derive_init(context.get()) == 1 &&
+        EVP_PKEY_derive_set_peer(context.get(), other.get()) == 1 &&
+        EVP_PKEY_derive(context.get(), reinterpret_cast<unsigned char*>(secret.data()), &size) == 1;
     return agreed ? std::optional(secret) : std::nullopt;
 }
 

@@ -19,6 +19,8 @@ inline void set_self(World& w, const std::vector<std::string>& words) {
            {"keep_diverged", [&](auto&) { self.remove_data_on_divergence = false; }},
            {"former_voters", [&](auto& v) { w.seen.former_voters = names(v); }},
            {"qualifier", [&](auto& v) { self.qualifier = v; }},
+           {"unreachable", [&](auto&) { w.seen.unreachable = true; }},
+           {"displaced", [&](auto&) { w.seen.displaced = true; }},
            {"no_watchdog", [&](auto&) { w.seen.watchdog_usable = false; }},
            {"priority", [&](auto& v) { self.priority = std::stoi(v); }}})
         .apply(words);

@@ -73,6 +73,8 @@ struct Case {
 // clang-format off
 const Case kCases[] = {
     {"all is well", [](World&) {}, ""},
+    {"the leader cannot reach a standby, and lists one that is gone",
+     [](World& w) { w.member("a").unreachable = {"b", "d"}; }, "member_down:b", "cannot reach b at its address"},
     {"a delayed standby replays its WAL before it follows a new leader",
      [](World& w) {
          w.member("b").replication_state = "";

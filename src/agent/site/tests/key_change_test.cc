@@ -17,7 +17,8 @@ struct KeyHolder {
     }
     bool hears(const std::string& text) {
         const auto message = open_message(text, secrets);
-        if (message) secrets = follow_key_change(secrets, report(), *message, [&] { return "drawn by " + name; });
+        if (message)
+            secrets = follow_key_change(secrets, report(), *message, [&] { return "drawn by " + name; });
         return message.has_value();
     }
 };
@@ -53,7 +54,8 @@ TEST(KeyChange, WaitsForEveryMemberOfTheSite) {
 TEST(KeyChange, IgnoresAnOfferThatIsInvalidOrForAnotherKey) {
     const SiteSecrets secrets{.key = "old"};
     const auto after = [&](KeyOffer offer) {
-        return follow_key_change(secrets, {.key_step = 0}, {.offer = offer}, [] { return std::string("own"); });
+        return follow_key_change(secrets, {.key_step = 0}, {.offer = offer},
+                                 [] { return std::string("own"); });
     };
     EXPECT_EQ(after({1, "short"}), secrets);
     EXPECT_EQ(after({1, std::string(43, 'A') + "="}), secrets);

@@ -12,6 +12,7 @@ struct Cluster {
     PostgresState pg;
     std::optional<Lsn> noted;
     std::string user_names;
+    Reaches reaches;
 
     Cluster() {
         config.synchronous_mode = SynchronousMode::on;
@@ -39,7 +40,8 @@ struct Cluster {
                 .members = &members,
                 .pg = &pg,
                 .noted_lsn = noted,
-                .user_names = user_names};
+                .user_names = user_names,
+                .reaches = reaches};
     }
     Step next() const { return next_step(input()); }
 };
@@ -84,6 +86,41 @@ TEST(SynchronousSet, TakesNoReceiverThatDoesNotReplay) {
     cluster.pg.replication[0].replay_lsn = {};
     EXPECT_TRUE(std::holds_alternative<Done>(cluster.next()));
     EXPECT_EQ(impersonated(cluster.input()), list({"b"}));
+}
+
+TEST(SynchronousSet, AddsNoStandbyBeforeItHasAnsweredAtItsAddress) {
+    Cluster cluster;
+    cluster.streams("b", 1000);
+    cluster.reaches[MemberName("b")] = Reach::unknown;
+    EXPECT_TRUE(std::holds_alternative<Done>(cluster.next()));
+    cluster.streams("c", 900);
+    cluster.reaches[MemberName("b")] = Reach::silent;
+    EXPECT_EQ(std::get<SetNames>(cluster.next()).names, "c");
+}
+
+TEST(SynchronousSet, ReplacesAVoterThatStaysUnreachable) {
+    Cluster cluster;
+    cluster.record.standbys = list({"b"});
+    cluster.pg.synchronous_standby_names = "b";
+    cluster.streams("b", 1000, "sync");
+    cluster.streams("c", 1000);
+    for (const Reach reach : {Reach::unknown, Reach::silent}) {
+        cluster.reaches[MemberName("b")] = reach;
+        EXPECT_TRUE(std::holds_alternative<Done>(cluster.next()));
+    }
+    cluster.reaches[MemberName("b")] = Reach::unreachable;
+    EXPECT_TRUE(std::get<SwapRecord>(cluster.next()).record.standbys.empty());
+}
+
+TEST(SynchronousSet, KeepsItsOnlyStandbyUnlessThatMayBeACopy) {
+    Cluster cluster;
+    cluster.streams("b", 1000);
+    cluster.reaches[MemberName("b")] = Reach::unreachable;
+    EXPECT_EQ(std::get<SetNames>(cluster.next()).names, "b");
+    cluster.reaches[MemberName("b")] = Reach::moved;
+    EXPECT_TRUE(std::holds_alternative<Done>(cluster.next()));
+    cluster.config.synchronous_mode_strict = true;
+    EXPECT_EQ(std::get<SetNames>(cluster.next()).names, "b");
 }
 
 TEST(SynchronousSet, CountsNoStandbyTwiceWhoseFormerConnectionLingers) {
