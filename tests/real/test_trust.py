@@ -55,7 +55,7 @@ ROUTES = {
               "PATCH": "/config",
               "PUT": "/config /steward",
               "POST": """/config/check /switchover /switchover/check /failover /restart /reload /reinitialize /upgrade /site /site/join
-                         /site/switchover /site/failover /steward /steward/secret /timeline""",
+                         /site/switchover /site/failover /site/rotate /steward /steward/secret /timeline""",
               "DELETE": "/switchover /restart /upgrade /site /site/switchover /steward"},
     "member": {"PUT": "/gateway", "POST": "/failsafe /switchover/ready /upgrade/piece"},
 }

@@ -34,7 +34,7 @@ void say_remaining_secrets(Session& session) {
     const DynamicConfig config = session.cluster().value_or(ClusterView()).config.value_or(DynamicConfig());
     if (config.standby_cluster)
         say("  - the passwords of pgherd's own roles; replace them on the primary cluster");
-    if (config.site) say("  - the key of the link between the sites");
+    if (config.site) say("  - the key of the link between the sites; see `pgherd ctl site rotate --help`");
     if (!session.roster().own_etcd) say("  - the login and the certificate for the external etcd");
 }
 

@@ -94,7 +94,7 @@ Session::Pending pending_leader(Session& session, std::string& candidate) {
             return {"the members", entry.name + ": PostgreSQL is not running",
                     status->state == MemberState::starting};
         best = std::max(best, {status->timeline, status->xlog->furthest(), entry.name});
-        stuck = stuck || !status->needs_operator.empty();
+        stuck = stuck || status->troubles.contains("agent");
     }
     if (stuck && cluster->unlocked()) candidate = std::get<std::string>(best);
     return {candidate.empty() ? "a leader" : ""};
