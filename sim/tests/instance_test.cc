@@ -25,5 +25,22 @@ TEST(Instance, DoesNotShowADeadServerWithTheControlDataFromBeforeItsStart) {
     }
 }
 
+TEST(Instance, FinishesAnOperationAlthoughAnotherLookIsAlwaysDue) {
+    VirtualClock clock;
+    SilentPostgres postgres(clock);
+    NotedLog log;
+    agent::Instance instance(postgres, clock, log, [] {});
+    const auto answer_late = [&] {
+        instance.observe();
+        std::exchange(postgres.observed, {})(PostgresState{});
+    };
+    instance.observe();
+    instance.run(ha::Operation::start, "test", [](Postgres&, Done<void> done) { done({}); }, false, {});
+    answer_late();
+    EXPECT_TRUE(instance.running()) << "that look began before the operation";
+    answer_late();
+    EXPECT_FALSE(instance.running());
+}
+
 }  // namespace
 }  // namespace pgherd::sim

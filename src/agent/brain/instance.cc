@@ -38,12 +38,14 @@ void Instance::observe() {
     observing_ = true;
     observe_again_ = false;
     const Instant begin = clock_.now();
-    postgres_.observe(begin + 2s, scope_.bind([this, begin, waiting = std::exchange(await_next_look_, {})](
-                                                  Result<PostgresState> result) mutable {
-        observations_.add(clock_.now() - begin);
-        observation(std::move(result));
-        for (Then& done : waiting) done();
-    }));
+    postgres_.observe(
+        begin + 2s,
+        scope_.bind([this, begin, after_end = ended_.has_value(),
+                     waiting = std::exchange(await_next_look_, {})](Result<PostgresState> result) mutable {
+            observations_.add(clock_.now() - begin);
+            observation(std::move(result), after_end);
+            for (Then& done : waiting) done();
+        }));
 }
 
 void Instance::observe_anew(Then done) {
@@ -51,7 +53,7 @@ void Instance::observe_anew(Then done) {
     observe();
 }
 
-void Instance::observation(Result<PostgresState> result) {
+void Instance::observation(Result<PostgresState> result, bool after_end) {
     observing_ = false;
     if (result) {
         bool crashed = state_.crashed && result->postmaster == Postmaster::stopped;
@@ -70,14 +72,16 @@ void Instance::observation(Result<PostgresState> result) {
         log_.warning("postgres-not-observed",
                      with_context(result.error(), "cannot check the state of PostgreSQL").message);
     }
-    if (observe_again_) return observe();
-    if (ended_) {
+    // If looks take longer than a round, another is always due, so an operation must not wait for the last.
+    if (observe_again_ && !after_end) return observe();
+    if (after_end) {
         finished_ = std::exchange(ended_, std::nullopt);
         running_.reset();
         progress_.clear();
     }
     if (state_.synchronous_standby_names != sync_names_.value_or("") && !setting_sync_names_)
         sync_noted_.reset();
+    if (observe_again_) observe();
     changed_();
 }
 

@@ -61,7 +61,8 @@ class Instance {
 
   private:
     void on_event(PostgresEvent event);
-    void observation(Result<PostgresState> result);
+    // `after_end`: the look began when the running operation had ended.
+    void observation(Result<PostgresState> result, bool after_end);
     void forget_wal();
     void read_adopted_wal(WalPosition known);
 
