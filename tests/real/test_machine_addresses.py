@@ -49,6 +49,15 @@ def test_a_clone_stays_out_until_it_is_declared_the_machine_and_then_the_origina
         assert cluster.etcd_members() == ["db1", "db2", "db3"]
 
 
+def test_a_machine_that_knows_of_no_other_does_not_start_without_its_address_either():
+    with joined.cluster(1, pooler=False, monitoring=False) as cluster:
+        [db1] = cluster.machines
+        move(db1, "10.0.0.21")
+        wait_for("the refusal", lambda: has_no_member(db1))
+        db1.run("pgherd machine set-address db1=10.0.0.21")
+        cluster.site.psql(cluster.dsn(), "create table written ()")
+
+
 def test_all_machines_move_and_then_two_swap_their_addresses():
     with joined.cluster(3) as cluster:
         db1, db2, db3 = cluster.machines

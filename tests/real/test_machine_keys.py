@@ -134,6 +134,23 @@ def test_a_removed_machine_opens_no_door_and_stops_although_it_missed_the_new_ke
         assert LOGINS.keys() - open_doors(db3, db1) == set()
 
 
+def test_a_password_that_is_configured_elsewhere_is_not_called_replaced_and_the_standbys_take_over_meanwhile():
+    with joined.cluster(3, pooler=False, monitoring=False) as cluster, cluster.losing_nothing() as writer:
+        db1, db2, db3 = cluster.machines
+        db1.run("cp -a /etc/pgherd/secrets /etc/pgherd/own; sed -i s,/secrets/,/own/, /etc/pgherd/agent.yml; pgherd ctl reload db1 --force")
+        with db2.start("pgherd machine rotate-keys --force") as command:
+            wait_for("the complaint", lambda: "does not use the new password" in cluster.run("pgherd machine list"), 120, every=1)
+            command.kill()
+        wait_for("the standbys' new files", lambda: len({machine.run("cat /etc/pgherd/secrets/*-password").stdout
+                                                         for machine in cluster.machines}) == 1)
+        booted.on_each(cluster.machines, booted.Machine.cut_power)
+        booted.on_each([db2, db3], booted.Machine.power_on)
+        writer.wait_for_a_write()
+        db1.power_on()
+        db1.run("cp /etc/pgherd/secrets/*-password /etc/pgherd/own")
+        wait_for("the end", lambda: cluster.check() == ("WARNING", "the previous CA is still in use"), 120, every=1)
+
+
 def test_clients_trust_a_cluster_that_is_rebuilt_from_its_backups_and_its_ca():
     prepare = "install -d -o postgres /srv/backups"
     with joined.cluster() as cluster:
@@ -154,4 +171,6 @@ def test_clients_trust_a_cluster_that_is_rebuilt_from_its_backups_and_its_ca():
         assert "/srv/ca.key" in db1.run("pgherd init shop.yml --ca-dir /srv", check=False).stderr
         said = db1.run("pgherd init shop.yml --ca-dir /srv/ca").stdout
         assert "/etc/pgherd/passwords" not in said
+        db1.run("mkdir other; openssl req -x509 -newkey ed25519 -nodes -subj /CN=other -keyout other/ca.key -out other/ca.crt")
+        assert "different --ca-dir" in db1.run("pgherd init shop.yml --ca-dir other", check=False).stderr
         assert db1.run(f"{connect} -Atc 'table kept'").stdout == "42\n"

@@ -252,6 +252,10 @@ Status init(const InitOptions& options, const SpecReader& read_spec) {
         PGHERD_CHECK(check_resumable(options, home.identity.self));
         if (!options.adopt.empty() && !home.identity.adopted) return contradiction("--adopt");
         if (options.etcd != EtcdChoices() && home.roster.own_etcd) return contradiction("--etcd");
+        if (!options.ca_dir.empty()) {
+            PGHERD_TRY(const ClusterCa ca, read_ca(options.ca_dir));
+            if (!shares_a_ca(ca, home.roster.ca)) return contradiction("--ca-dir");
+        }
         if (!document.name.empty() && document.name != scope)
             return fail(fmt::format(
                 "this machine already belongs to cluster \"{}\"; see `pgherd machine reset`", scope));

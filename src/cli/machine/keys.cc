@@ -28,13 +28,18 @@ Session::Pending pending_key_step(Session& session) {
     return {};
 }
 
-void say_remaining_secrets(Session& session) {
-    say("These were not replaced, because others depend on them:");
-    say("  - the users' passwords, and the credentials of repositories and LDAP");
+void say_outcome(Session& session) {
     const DynamicConfig config = session.cluster().value_or(ClusterView()).config.value_or(DynamicConfig());
+    say("The internal CA, the roster key and {} were replaced.",
+        config.standby_cluster ? "the REST password" : "pgherd's own passwords");
+    say("These were not, because others depend on them:");
+    say("  - the users' passwords, and the credentials of repositories and LDAP");
     if (config.standby_cluster)
         say("  - the passwords of pgherd's own roles; replace them on the primary cluster");
-    if (config.site) say("  - the key of the link between the sites; see `pgherd ctl site rotate --help`");
+    if (config.site)
+        say("  - the key of the link between the sites, which reveals each new password; run `pgherd ctl "
+            "site "
+            "rotate`, and then `pgherd machine rotate-keys` on the primary site");
     if (!session.roster().own_etcd) say("  - the login and the certificate for the external etcd");
 }
 
@@ -51,8 +56,7 @@ Status check_keys_replaceable(const States& states) {
 Status await_key_change(Session& session) {
     PGHERD_CHECK(session.wait(kKeyStepPatience, [&] { return pending_key_step(session); }));
     await_checks(session);
-    say("The internal CA, the roster key and pgherd's own passwords were replaced.");
-    say_remaining_secrets(session);
+    say_outcome(session);
     return {};
 }
 
@@ -73,7 +77,9 @@ Status retire_previous_ca(Session& session, bool force) {
     PGHERD_CHECK(session.update());
     const States states = session.survey();
     const Roster checked = session.roster();
-    if (checked.keys.step != KeyStep::none || !checked.keys.holders.empty())
+    if (checked.keys.step != KeyStep::none)
+        return fail("the keys are being replaced: " + key_change_progress(checked, states));
+    if (!checked.keys.holders.empty())
         return fail("a removed machine may have the new CA's key; run `pgherd machine rotate-keys` first");
     if (checked.ca.successor_key.empty()) {
         say("There is no previous CA. `pgherd machine rotate-keys` creates a new one.");
@@ -97,6 +103,7 @@ Status retire_previous_ca(Session& session, bool force) {
         "trust "
         "the previous one.",
         kMachineTlsDir);
+    say("Replace your copy of {} too.", kAuthorityDir);
     return {};
 }
 

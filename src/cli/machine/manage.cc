@@ -126,7 +126,8 @@ Status remove_named(Session& session, const std::string& name, bool keep_keys, b
     const bool all_are_up = std::ranges::all_of(session.roster().machines, [&](const Entry& entry) {
         return entry.joined && state_of(states, entry.name);
     });
-    if (replaces_keys && all_are_up) PGHERD_CHECK(await_key_change(session));
+    if (const Status replaced = replaces_keys && all_are_up ? await_key_change(session) : Status(); !replaced)
+        fmt::print(stderr, "Warning: {}\n", replaced.error().message);
     say_assessment(session.roster(), session.survey());
     return {};
 }

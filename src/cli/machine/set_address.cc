@@ -139,6 +139,11 @@ Status set_address(const std::vector<std::string>& words) {
     if (!missing.empty()) {
         say("This machine is ready. Now run the same command on: {}",
             join({missing.begin(), missing.end()}, ", "));
+        for (const std::string& name : missing)
+            if (!moves.contains(name))
+                say("{} is not at its old address. If it has moved too, add it to the command, and repeat "
+                    "that here.",
+                    name);
         return {};
     }
     PGHERD_CHECK(start_machine(session, kMoveStep));

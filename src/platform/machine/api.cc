@@ -109,19 +109,13 @@ Async<std::string> answer_applicant(Log& log, Keeper& keeper, const HttpRequest&
     co_return write_json(admission);
 }
 
-Standing standing_of(const Inquiry& inquiry, const Home& home) {
-    const auto& former = home.identity.cluster.former;
-    if (home.roster.with_id(inquiry.id) || !former.contains(inquiry.keys)) return {};
-    return {proof_of_removal(inquiry.id, former.at(inquiry.keys))};
-}
-
 Async<std::string> answer_request(Log& log, Keeper& keeper, const HttpRequest& request) {
     const std::string route = request.method + " " + request.path;
     if (route == "GET /hello")
         co_return write_json(Hello{keeper.home().identity.cluster.ca, unix_seconds(wall_now())});
     if (route == "POST /standing") {
         PGHERD_CO_TRY(const Inquiry inquiry, parse_as<Inquiry>(request.body));
-        co_return write_json(standing_of(inquiry, keeper.home()));
+        co_return write_json(standing_of(inquiry, keeper.home().roster, keeper.home().identity.cluster));
     }
     if (route == "POST /requirements" || route == "POST /join")
         co_return co_await answer_applicant(log, keeper, request);

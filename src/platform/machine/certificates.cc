@@ -85,6 +85,11 @@ Result<ClusterCa> read_ca(const std::string& directory) {
     return invalid(fmt::format("{} has no key of an unexpired CA in {}", files.key, files.certificates));
 }
 
+bool shares_a_ca(const ClusterCa& one, const ClusterCa& other) {
+    return std::ranges::any_of(certificates_in(one.certificates),
+                               [&](const Certificate& ca) { return other.certificates.contains(ca.pem); });
+}
+
 void set_lifetimes(ClusterCa& ca, const TlsWish& wish) {
     ca.lifetime = std::chrono::ceil<std::chrono::seconds>(wish.lifetime).count();
     ca.ca_lifetime = std::chrono::ceil<std::chrono::seconds>(wish.ca_lifetime).count();

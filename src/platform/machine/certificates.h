@@ -18,6 +18,7 @@ Result<bool> tend_internal_certificate(const Identity& identity);
 
 // Reads a copy of kAuthorityDir. It must have a CA that is still valid, with its key.
 Result<ClusterCa> read_ca(const std::string& directory);
+bool shares_a_ca(const ClusterCa& one, const ClusterCa& other);
 void set_lifetimes(ClusterCa& ca, const TlsWish& wish);
 // Creates the CA, or its successor when that is due.
 Status renew_ca(ClusterCa& ca, const std::string& scope);

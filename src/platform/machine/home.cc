@@ -40,8 +40,8 @@ Status check_own_address(const Entry& self) {
     if (has_address(self.address)) return {};
     return fail(
         fmt::format("this machine does not have the address of {0}, {1}. If it is {0}, restore that "
-                    "address or run `pgherd machine set-address {0}=ADDRESS`. If it is a clone, run "
-                    "`pgherd machine reset`",
+                    "address, or run `pgherd machine set-address {0}=ADDRESS`, and list every other "
+                    "machine that has moved too. If it is a clone, run `pgherd machine reset`",
                     self.name, self.address));
 }
 

@@ -223,11 +223,11 @@ asio::awaitable<void> Keeper::survey() {
 // After a change of the keys, this is all that a removed machine can learn.
 asio::awaitable<bool> Keeper::is_told_of_removal(std::string address) {
     const Identity identity = home_.identity;
-    const auto standing = co_await unverified_.call<Standing>(
-        std::move(address), "/standing",
-        write_json(Inquiry{identity.self.id, fingerprint_of(identity.cluster)}));
-    co_return standing &&
-        standing->removal == proof_of_removal(identity.self.id, identity.cluster.roster_key);
+    if (!identity.moves.empty()) co_return false;  // The others do not know its address yet.
+    const Inquiry inquiry{identity.self.id, identity.self.address, fingerprint_of(identity.cluster)};
+    const auto standing =
+        co_await unverified_.call<Standing>(std::move(address), "/standing", write_json(inquiry));
+    co_return standing && standing->removal == proof_of_removal(inquiry, identity.cluster.roster_key);
 }
 
 asio::awaitable<void> Keeper::watch_machines() {

@@ -51,8 +51,10 @@ Async<Registry::Change> KeyChanger::take_step(States states, bool follows_remote
         PGHERD_CO_TRY(const bool restarted, co_await restart_etcd(states));
         if (!restarted) co_return Registry::Change();
     }
-    if (!is_done(seen, self.id) && seen.step == KeyStep::passwords && !self.witness)
-        PGHERD_CO_CHECK(co_await take_own_passwords(home_.roster, follows_remote));
+    if (!is_done(seen, self.id) && seen.step == KeyStep::passwords && !self.witness) {
+        PGHERD_CO_TRY(const bool taken, co_await take_own_passwords(home_.roster, follows_remote));
+        if (!taken) co_return Registry::Change();
+    }
     co_return [seen, id = self.id, scope = home_.identity.cluster.scope, follows_remote](Roster& roster) {
         finish_key_step(roster, seen, id);
         return add_new_secrets(roster, scope, follows_remote);

@@ -22,8 +22,7 @@ constexpr std::array kRolePasswordFiles{std::pair{"superuser-password", &Postgre
                                         std::pair{"replication-password", &PostgresConfig::replication},
                                         std::pair{"rewind-password", &PostgresConfig::rewind}};
 
-Async<void> check_password(sql::Connection& session, std::string role, std::string password,
-                           Instant deadline) {
+Async<bool> has_password(sql::Connection& session, std::string role, std::string password, Instant deadline) {
     PGHERD_CO_TRY(
         const sql::Table stored,
         co_await session.query(fmt::format("SELECT (SELECT rolpassword FROM pg_authid WHERE rolname = {}) "
@@ -31,9 +30,20 @@ Async<void> check_password(sql::Connection& session, std::string role, std::stri
                                            quote_literal(role)),
                                deadline));
     const std::string verifier(stored.at(0, "verifier"));
-    if (scram_accepts(verifier, password) || postgres::md5_accepts(verifier, role, password))
-        co_return Status();
-    co_return fail(fmt::format("PostgreSQL does not have the new password of \"{}\" yet", role));
+    co_return scram_accepts(verifier, password) || postgres::md5_accepts(verifier, role, password);
+}
+
+// The administrator may have configured a password, or another file.
+Status check_in_use(const AgentConfig& agent, const std::map<std::string, std::string>& passwords) {
+    std::map<std::string, std::string> configured{{std::string(kRestPasswordFile), agent.restapi.password}};
+    for (const auto& [file, account] : kRolePasswordFiles)
+        if (const Credentials& user = agent.postgres.*account; !user.username.empty())
+            configured[file] = user.own_password.value_or(user.password);
+    for (const auto& [file, password] : configured)
+        if (passwords.contains(file) && passwords.at(file) != password)
+            return fail(fmt::format("{} does not use the new password in {}/{}; give it that password",
+                                    kMachineAgentFile, kMachineSecretsDir, file));
+    return {};
 }
 
 Async<void> end_sessions(sql::Connection& session, std::string role, std::string address, Instant deadline) {
@@ -56,24 +66,28 @@ Result<std::map<std::string, std::string>> make_own_passwords(bool follows_remot
     return passwords;
 }
 
-Async<void> take_own_passwords(Roster roster, bool follows_remote) {
+Async<bool> take_own_passwords(Roster roster, bool follows_remote) {
     const auto& passwords = roster.keys.passwords;
     for (const auto& [name, password] : passwords)
         PGHERD_CO_CHECK(put_file(fmt::format("{}/{}", kMachineSecretsDir, name), password + "\n"));
     PGHERD_CO_TRY(const AgentConfig agent, load_agent_config(kMachineAgentFile, {}));
+    PGHERD_CO_CHECK(check_in_use(agent, passwords));
     const Instant deadline = after(kLoginPatience);
     PGHERD_CO_TRY(const auto session,
                   co_await steward::connect_as_superuser(agent, "postgres", deadline, "pgherd machine"));
     for (const auto& [file, account] : kRolePasswordFiles) {
         const std::string& role = (agent.postgres.*account).username;
         if (role.empty()) continue;
-        if (!follows_remote && passwords.contains(file))
-            PGHERD_CO_CHECK(co_await check_password(*session, role, passwords.at(file), deadline));
+        if (!follows_remote && passwords.contains(file)) {
+            PGHERD_CO_TRY(const bool has_it,
+                          co_await has_password(*session, role, passwords.at(file), deadline));
+            if (!has_it) co_return false;
+        }
         for (const auto& [address, name] : roster.keys.holders)
             if (!roster.at(address))
                 PGHERD_CO_CHECK(co_await end_sessions(*session, role, address, deadline));
     }
-    co_return Status();
+    co_return true;
 }
 
 }  // namespace pgherd::machine

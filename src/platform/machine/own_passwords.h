@@ -13,8 +13,8 @@ namespace pgherd::machine {
 // are copies of the other's.
 Result<std::map<std::string, std::string>> make_own_passwords(bool follows_remote);
 
-// Writes the roster's new passwords. Succeeds once this member's PostgreSQL has them, and the sessions that
-// removed machines had opened with the old ones are gone.
-Async<void> take_own_passwords(Roster roster, bool follows_remote);
+// Writes the roster's new passwords. Returns true once this member's PostgreSQL has them, and the sessions
+// that removed machines had opened with the old ones are gone.
+Async<bool> take_own_passwords(Roster roster, bool follows_remote);
 
 }  // namespace pgherd::machine

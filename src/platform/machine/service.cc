@@ -91,10 +91,10 @@ Status run_service() {
     return {};
 }
 
-// A machine that is alone cannot pose as another, and its local clients need no address.
+// Also for a machine whose roster lists no other, because it may be an image from before they joined.
 Status check_may_start() {
     const auto home = load_home();
-    return home && home->roster.machines.size() > 1 ? check_own_address(home->identity.self) : Status();
+    return home ? check_own_address(home->identity.self) : Status();
 }
 
 }  // namespace

@@ -76,7 +76,10 @@ void finish_key_step(Roster& roster, const KeyChange& seen, const std::string& i
     KeyChange& change = roster.keys;
     if (change.step < KeyStep::trust || change.step != seen.step || change.next != seen.next) return;
     if (!is_done(change, id)) change.done.push_back(id);
-    if (awaited_by_key_step(roster).empty()) begin_next_step(change);
+    if (!awaited_by_key_step(roster).empty()) return;
+    // Until now, whoever had the old keys could create a token.
+    if (change.step == KeyStep::revoke) roster.tokens.clear();
+    begin_next_step(change);
 }
 
 Names awaited_by_key_step(const Roster& roster) {
@@ -90,7 +93,8 @@ std::string key_change_progress(const Roster& roster, const States& states) {
     if (std::string obstacle = key_change_obstacle(roster, states); !obstacle.empty()) return obstacle;
     if (roster.keys.step == KeyStep::due) return "waiting for " + roster.machines.front().name;
     const Names awaited = awaited_by_key_step(roster);
-    return "waiting for " + join({awaited.begin(), awaited.end()}, ", ");
+    return "waiting for " + join({awaited.begin(), awaited.end()}, ", ") +
+           (roster.keys.step == KeyStep::passwords ? " to stop accepting the old passwords" : "");
 }
 
 std::string fingerprint_of(const ClusterKeys& keys) {
@@ -111,8 +115,14 @@ Result<std::string> sealing_key(const Identity& identity, const Roster& roster) 
     return fail("this machine lacks the cluster's current keys");
 }
 
-std::string proof_of_removal(const std::string& id, const std::string& roster_key) {
-    return derived_password(roster_key, "pgherd removed " + id);
+std::string proof_of_removal(const Inquiry& inquiry, const std::string& roster_key) {
+    return derived_password(roster_key, "pgherd removed " + inquiry.id + " at " + inquiry.address);
+}
+
+Standing standing_of(const Inquiry& inquiry, const Roster& roster, const ClusterKeys& keys) {
+    const Entry* entry = roster.with_id(inquiry.id);
+    if ((entry && entry->address == inquiry.address) || !keys.former.contains(inquiry.keys)) return {};
+    return {proof_of_removal(inquiry, keys.former.at(inquiry.keys))};
 }
 
 }  // namespace pgherd::machine

@@ -49,8 +49,11 @@ void follow_key_change(Identity& identity, const KeyChange& change);
 // The key with which this roster must be encrypted. An error if this machine lacks it.
 Result<std::string> sealing_key(const Identity& identity, const Roster& roster);
 
-// What tells the machine `id`, which still has `roster_key`, that it was removed. It cannot verify the
-// certificates of the new CA, but only the cluster's machines can compute this.
-std::string proof_of_removal(const std::string& id, const std::string& roster_key);
+// What tells a machine which still has `roster_key` that it was removed, or that a copy at another address
+// has taken its place. It cannot verify the certificates of the new CA, but only the cluster can compute
+// this.
+std::string proof_of_removal(const Inquiry& inquiry, const std::string& roster_key);
+// The answer of a machine with this roster and these keys.
+Standing standing_of(const Inquiry& inquiry, const Roster& roster, const ClusterKeys& keys);
 
 }  // namespace pgherd::machine

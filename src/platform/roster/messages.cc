@@ -64,6 +64,7 @@ void fields(Codec& codec, Hello& hello) {
 
 void fields(Codec& codec, Inquiry& inquiry) {
     codec.always("id", inquiry.id);
+    codec.always("address", inquiry.address);
     codec.always("keys", inquiry.keys);
 }
 

@@ -51,6 +51,7 @@ struct Hello {
 // The body of POST /standing, and the answer.
 struct Inquiry {
     std::string id;
+    std::string address;
     std::string keys;  // the fingerprint of those that the machine has
 };
 struct Standing {

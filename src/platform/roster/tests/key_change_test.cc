@@ -90,11 +90,27 @@ TEST(KeyChange, RevokesTokensAndAdmitsNoMachineWhileTheKeysDiffer) {
     request_key_change(roster);
     EXPECT_TRUE(roster.tokens.empty());
     EXPECT_TRUE(admit(roster, entry_of('c')));
+    roster = changing_keys("ab", KeyStep::revoke);
+    roster.tokens["hash"] = 1;
+    finish_step_everywhere(roster);
+    EXPECT_TRUE(roster.tokens.empty());
     for (const KeyStep step : {KeyStep::trust, KeyStep::use, KeyStep::revoke, KeyStep::passwords}) {
         roster = changing_keys("ab", step);
         EXPECT_EQ(parse_as<Roster>(write_json(roster)).value(), roster);
         EXPECT_EQ(admit(roster, entry_of('c')).has_value(), step == KeyStep::passwords);
     }
+}
+
+TEST(KeyChange, ProvesARemovalOnlyToAMachineThatIsGoneOrWasLeftBehind) {
+    ClusterKeys keys = keys_named("new");
+    keys.former["old"] = "old key";
+    const auto is_proved = [&](const Inquiry& inquiry) {
+        return standing_of(inquiry, roster_of("ab"), keys).removal == proof_of_removal(inquiry, "old key");
+    };
+    EXPECT_TRUE(is_proved({"c", "c", "old"}));
+    EXPECT_TRUE(is_proved({"b", "elsewhere", "old"}));
+    EXPECT_FALSE(is_proved({"b", "b", "old"}));
+    EXPECT_NE(proof_of_removal({"b", "elsewhere"}, "old key"), proof_of_removal({"b", "b"}, "old key"));
 }
 
 TEST(KeyChange, WaitsForAMachineThatIsDownOrRunsAnOlderRelease) {
