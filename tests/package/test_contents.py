@@ -80,10 +80,12 @@ def test_the_program_is_hardened_and_its_libraries_are_shared_and_declared(unpac
         assert f", {library}" in field("Depends")
 
 
-def test_its_unit_is_the_one_that_render_writes(unpacked):
+def test_its_unit_is_the_one_that_render_writes_with_a_check_of_the_address(unpacked):
     rendered = pgherd("render", "--for", "systemd", "--etcd", "etcd", *(f"--machine={name}={name}" for name in "abc")).stdout
     unit = (unpacked / "usr/lib/systemd/system/pgherd.service").read_text()
     assert "ExecStart=pgherd supervisor run" in unit
+    unit, checks = re.subn(r"#.*\nExecStartPre=pgherd machine-service --check\n", "", unit)
+    assert checks == 1
     assert re.sub(r"(Description=.*: ).*", r"\1member a of cluster pg", unit) in rendered
 
 
