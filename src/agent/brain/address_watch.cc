@@ -36,12 +36,14 @@ void AddressWatch::watch_others(AgentState& state) {
         if (clock_.now() >= watched.due) ask(member, watched);
         if (!watched.silent_since) {
             if (!watched.has_answered) reaches[name] = Reach::unknown;
-        } else if (watched.joined && !watched.has_answered) {
-            reaches[name] = watched.answered_at == member.api_url ? Reach::moved : Reach::unreachable;
-        } else {
-            const bool lasts = clock_.now() - *watched.silent_since >= state.seen.config.ttl;
-            reaches[name] = lasts ? Reach::unreachable : Reach::silent;
+            continue;
         }
+        const bool lasts = clock_.now() - *watched.silent_since >= state.seen.config.ttl;
+        if (watched.joined && !watched.has_answered)
+            reaches[name] =
+                lasts && watched.answered_at == member.api_url ? Reach::moved : Reach::unreachable;
+        else
+            reaches[name] = lasts ? Reach::unreachable : Reach::silent;
     }
 }
 

@@ -215,8 +215,7 @@ class Inspection {
                     fmt::format("The leader {} cannot reach {} at its address {}.", leader->name.text(), name,
                                 member->api_url),
                     "Check its restapi.connect_address and its firewall, and whether a copy of its machine "
-                    "is "
-                    "running elsewhere.");
+                    "is running elsewhere.");
     }
 
     static bool gets_wal(const Member& member) { return member.streams() || member.tags.nostream; }

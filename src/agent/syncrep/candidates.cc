@@ -103,8 +103,7 @@ std::vector<Candidate> candidates(const Input& input) {
                          member.tags.sync_priority.value_or(1), standing(row), row.flush_lsn});
     }
     const auto use = [&](const Candidate& c) { return use_by_address(input, c.name); };
-    const Use worst = std::ranges::count(found, Use::freely, use) > 0 ? Use::freely : Use::as_last_resort;
-    std::erase_if(found, [&](const Candidate& c) { return use(c) > worst; });
+    std::erase_if(found, [&](const Candidate& c) { return use(c) == Use::never; });
     if (const std::int64_t limit = input.config->maximum_lag_on_syncnode; limit > 0) {
         Lsn best;
         for (const Candidate& c : found) best = std::max(best, acknowledged(input, c.name));
@@ -113,6 +112,11 @@ std::vector<Candidate> candidates(const Input& input) {
         });
     }
     std::ranges::sort(found, better);
+    // Unreachable standbys only fill the places for which there is no other.
+    if (const auto reachable = std::ranges::count(found, Use::freely, use); reachable > 0) {
+        auto places = input.config->synchronous_node_count - reachable;
+        std::erase_if(found, [&](const Candidate& c) { return use(c) != Use::freely && places-- <= 0; });
+    }
     return found;
 }
 

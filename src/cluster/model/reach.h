@@ -11,7 +11,7 @@ enum class Reach {
     unknown,      // the first question is under way
     silent,       // it has not answered for less than ttl, so it may just have died
     unreachable,  // it has not answered since it joined, or for ttl
-    moved,        // it has never answered, although an earlier agent of that member has at the same address
+    moved,  // it has never answered in ttl, although an earlier agent of that member has at that address
 };
 
 // Has no entry for a member that answers, nor for one that cannot be checked: Patroni, or an earlier release.

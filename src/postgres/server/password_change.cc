@@ -11,8 +11,6 @@ namespace pgherd::postgres {
 
 namespace {
 
-constexpr Duration kSilentUpstreamPause = std::chrono::seconds(15);
-
 std::vector<const Credentials*> users_of(const PostgresConfig& config) {
     std::vector<const Credentials*> users{&config.superuser, &config.replication};
     if (!config.rewind.username.empty()) users.push_back(&config.rewind);
@@ -61,7 +59,6 @@ Async<void> PasswordChange::change_passwords(sql::Connection& session, Instant d
 Async<void> PasswordChange::drop_refused_passwords(Upstream upstream, Instant deadline) {
     for (const Credentials* user : users_of(host_.config().postgres)) {
         if (!former_passwords_.has(user->username) || upstream.host.empty()) continue;
-        if (upstream.host == silent_host_ && boottime_now() < silent_until_) break;
         auto parameters = replication_conninfo(host_.config(), upstream);
         parameters["user"] = user->username;
         parameters["password"] = former_passwords_.in_force(*user).password;
@@ -71,10 +68,6 @@ Async<void> PasswordChange::drop_refused_passwords(Upstream upstream, Instant de
         else
             parameters["dbname"] = "postgres";
         const auto session = co_await sql::Connection::open(parameters, deadline);
-        if (!session && boottime_now() >= deadline) {
-            silent_host_ = upstream.host;
-            silent_until_ = after(kSilentUpstreamPause);
-        }
         if (session || session.error().code != ErrorCode::denied) continue;
         log_.info("password-changed",
                   fmt::format("{} rejects the old password of \"{}\"", upstream.host, user->username));

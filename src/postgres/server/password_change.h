@@ -30,10 +30,6 @@ class PasswordChange {
     const Process& process_;
 
     FormerPasswords former_passwords_;
-    // An upstream that did not answer is left alone for a while, because each attempt holds up an
-    // observation.
-    std::string silent_host_;
-    Instant silent_until_;
 };
 
 }  // namespace pgherd::postgres

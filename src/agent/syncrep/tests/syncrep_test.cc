@@ -112,6 +112,18 @@ TEST(SynchronousSet, ReplacesAVoterThatStaysUnreachable) {
     EXPECT_TRUE(std::get<SwapRecord>(cluster.next()).record.standbys.empty());
 }
 
+TEST(SynchronousSet, KeepsAnUnreachableStandbyIfTooFewOthersCanConfirmCommits) {
+    Cluster cluster;
+    cluster.streams("b", 1000);
+    cluster.streams("c", 100);
+    cluster.reaches[MemberName("b")] = Reach::unreachable;
+    cluster.config.synchronous_node_count = 2;
+    EXPECT_EQ(std::get<SetNames>(cluster.next()).names, "2 (b,c)");
+    cluster.config.synchronous_node_count = 1;
+    cluster.config.maximum_lag_on_syncnode = 500;
+    EXPECT_EQ(std::get<SetNames>(cluster.next()).names, "b");
+}
+
 TEST(SynchronousSet, KeepsItsOnlyStandbyUnlessThatMayBeACopy) {
     Cluster cluster;
     cluster.streams("b", 1000);
