@@ -116,9 +116,18 @@ Async<void> OwnAccounts::repair(Connection& session, std::string seen, const Pos
     PGHERD_CO_CHECK(co_await passwords_.change_passwords(session, deadline));
     // A standby that is not streaming may have missed several changes.
     const auto& spec = configuration_.spec();
-    if (!passwords_.former().empty() && !streaming && spec && spec->standby)
-        co_return co_await passwords_.drop_refused_passwords(spec->upstream, deadline);
-    co_return passwords_.write_password_file();
+    if (passwords_.former().empty() || streaming || !spec || !spec->standby)
+        co_return passwords_.write_password_file();
+    const Endpoint upstream{spec->upstream.host, spec->upstream.port};
+    if (upstream == silent_upstream_ && boottime_now() < silent_until_)
+        co_return passwords_.write_password_file();
+    const Status asked = co_await passwords_.drop_refused_passwords(spec->upstream, deadline);
+    if (boottime_now() >= deadline) {
+        constexpr Duration kSilentUpstreamPause = std::chrono::seconds(15);
+        silent_upstream_ = upstream;
+        silent_until_ = after(kSilentUpstreamPause);
+    }
+    co_return asked;
 }
 
 // The guard has a deadline only for a member that holds the lock.

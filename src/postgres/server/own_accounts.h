@@ -81,6 +81,10 @@ class OwnAccounts {
     Instant try_again_ = Instant::max();
     std::map<std::string, std::string> accepted_;  // the configured password that was right last, by user
     std::set<std::string> witnessed_;              // see PasswordFacts
+    // An upstream that did not answer is left alone for a while, because each attempt holds up an
+    // observation.
+    Endpoint silent_upstream_;
+    Instant silent_until_;
 
     // What the administrator is told.
     std::vector<std::string> open_;
