@@ -40,6 +40,7 @@ class ImportDuty final : public steward::Duty {
         const steward::SituationPtr now = news.latest();
         orders_.take(*now);
         standby_cluster_ = now->config.standby_cluster.has_value();
+        workplace_->store().remember_key();  // A standby may take over before the record has the next one.
         if (!now->beside_primary()) co_return co_await stand_by(*now);
         const api::ClusterMember* self = now->member(now->self);
         if (const auto timeline = self ? self->timeline : std::nullopt;

@@ -18,6 +18,8 @@ class RecordStore {
     virtual Async<Record> read() = 0;
     // Commits the edited record together with `statements`, and gives it.
     virtual Async<Record> write(std::function<Status(Record&)> edit, std::string statements) = 0;
+    // Remembers the present key, which a record may still need after it has changed.
+    virtual void remember_key() {}
     // Whether the record must be written again, to encrypt it with the present key.
     virtual bool has_new_key() const { return false; }
 };

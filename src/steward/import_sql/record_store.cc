@@ -69,8 +69,12 @@ const std::string& SqlRecordStore::key() const {
     return server.replication.password.empty() ? server.superuser.password : server.replication.password;
 }
 
-std::string SqlRecordStore::decrypt(Record& record) {
+void SqlRecordStore::remember_key() {
     if (std::ranges::count(former_keys_, key()) == 0) former_keys_.push_back(key());
+}
+
+std::string SqlRecordStore::decrypt(Record& record) {
+    remember_key();
     record.source = with_password_apart(std::move(record.source));
     std::string& password = record.source.password;
     used_key_ = password.empty() ? std::nullopt : std::optional<std::string>("");

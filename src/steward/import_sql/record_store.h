@@ -19,6 +19,7 @@ class SqlRecordStore final : public RecordStore {
 
     Async<Record> read() override;
     Async<Record> write(std::function<Status(Record&)> edit, std::string statements) override;
+    void remember_key() override;
     bool has_new_key() const override { return used_key_ && *used_key_ != key(); }
 
   private:

@@ -67,6 +67,14 @@ class Steward {
             duties_.push_back(std::make_unique<DutyLoop>(std::move(duty), news_, loop_.clock(), log_,
                                                          [this] { report_soon(); }));
         follow_agent();
+        const Timer complaint = loop_.clock().call_at(after(std::chrono::seconds(30)), [this] {
+            if (!agent_.events().connected())
+                log_.warning(
+                    "agent",
+                    fmt::format(
+                        "cannot read events at {}; the agent is not running, or refuses the login in `ctl`",
+                        settings_.agent.restapi.url()));
+        });
         run_to_the_end(loop_);
         return 0;
     }
@@ -153,8 +161,8 @@ class Steward {
         std::vector<std::string> files =
             agent_config_files(agent.source).value_or(std::vector<std::string>());
         files.insert(files.end(),
-                     {agent.source, agent.restapi.password_file, agent.postgres.replication.password_file,
-                      site_secrets_path(agent.postgres)});
+                     {agent.source, agent.restapi.password_file, agent.ctl.password_file,
+                      agent.postgres.replication.password_file, site_secrets_path(agent.postgres)});
         return files;
     }
 
