@@ -53,6 +53,10 @@ def release(machine):
     machine.run(f"rm -r {HOME}/identity.json.pgherd-new /etc/pgherd/secrets/restapi-password.pgherd-new")
 
 
+def superuser_password(machine):
+    return machine.run("cat /etc/pgherd/secrets/superuser-password").stdout
+
+
 def verifies(cluster, machine, ca_file):
     return not machine.run(f"psql '{cluster.dsn(7432, [machine])} sslmode=verify-full sslrootcert={ca_file}' -c ''", check=False).returncode
 
@@ -134,20 +138,26 @@ def test_a_removed_machine_opens_no_door_and_stops_although_it_missed_the_new_ke
         assert LOGINS.keys() - open_doors(db3, db1) == set()
 
 
-def test_a_password_that_is_configured_elsewhere_is_not_called_replaced_and_the_standbys_take_over_meanwhile():
+def test_a_password_from_elsewhere_is_refused_and_standbys_with_newer_passwords_than_a_lost_leader_take_over():
     with joined.cluster(3, pooler=False, monitoring=False) as cluster, cluster.losing_nothing() as writer:
         db1, db2, db3 = cluster.machines
-        db1.run("cp -a /etc/pgherd/secrets /etc/pgherd/own; sed -i s,/secrets/,/own/, /etc/pgherd/agent.yml; pgherd ctl reload db1 --force")
+        db3.run("cp -a /etc/pgherd/secrets /etc/pgherd/own; sed -i s,/secrets/rest,/own/rest, /etc/pgherd/agent.yml")
+        db3.run("systemctl restart pgherd")
+        cluster.wait_healthy()
+        assert "/etc/pgherd/secrets/restapi-password" in db2.run("pgherd machine rotate-keys --force", check=False).stderr
+        db3.run("sed -i s,/own/,/secrets/, /etc/pgherd/agent.yml; systemctl restart pgherd")
+        cluster.wait_healthy()
+
+        obstacle = "/etc/pgherd/secrets/replication-password.pgherd-new"
+        db1.run(f"mkdir -p {obstacle}/x")
         with db2.start("pgherd machine rotate-keys --force") as command:
-            wait_for("the complaint", lambda: "does not use the new password" in cluster.run("pgherd machine list"), 120, every=1)
+            wait_for("the standbys' new files", lambda: superuser_password(db2) == superuser_password(db3) != superuser_password(db1), 120)
             command.kill()
-        wait_for("the standbys' new files", lambda: len({machine.run("cat /etc/pgherd/secrets/*-password").stdout
-                                                         for machine in cluster.machines}) == 1)
         booted.on_each(cluster.machines, booted.Machine.cut_power)
         booted.on_each([db2, db3], booted.Machine.power_on)
         writer.wait_for_a_write()
         db1.power_on()
-        db1.run("cp /etc/pgherd/secrets/*-password /etc/pgherd/own")
+        db1.run(f"rm -r {obstacle}")
         wait_for("the end", lambda: cluster.check() == ("WARNING", "the previous CA is still in use"), 120, every=1)
 
 

@@ -37,7 +37,7 @@ def test_a_machine_starts_with_its_rows_passwords_and_roster_and_another_one_joi
         cluster.machines.append(db2)
         assert db2.run("cat /var/lib/pgherd/machine/files/*").stdout == "of the directory\n"
         assert db2.run("cat /etc/pgherd/secrets/restapi-password").stdout.strip() == then["rest_password"]
-        assert "pgherd.service on db1 has no sandbox" in cluster.check()[1]
+        assert "pgherd.service on db2 has no sandbox" in cluster.check()[1]
         db1.run("pgherd machine rotate-keys --force")
         assert db2.run("cat /etc/pgherd/secrets/restapi-password").stdout.strip() != then["rest_password"]
         cluster.switch_to(db2)

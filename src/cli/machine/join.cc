@@ -140,6 +140,7 @@ class Joining {
                     .cluster = machine_cluster_spec({.name = admission.cluster.scope}, admission.etcd),
                     .member = managed_member(self_, bin_dir, options_.data_dir)};
         setup.cluster.may_bootstrap = false;
+        setup.sandbox = admission.sandbox;
         if (!admission.internal_backup_tls) setup.member.backup_tls = {};
         for (const auto& [path, content] : admission.files) {
             PGHERD_TRY(setup.secrets[path], base64_decode(content));

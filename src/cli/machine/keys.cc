@@ -37,9 +37,8 @@ void say_outcome(Session& session) {
     if (config.standby_cluster)
         say("  - the passwords of pgherd's own roles; replace them on the primary cluster");
     if (config.site)
-        say("  - the key of the link between the sites, which reveals each new password; run `pgherd ctl "
-            "site "
-            "rotate`, and then `pgherd machine rotate-keys` on the primary site");
+        say("  - the key of the link between the sites, which reveals each new password; run "
+            "`pgherd ctl site rotate`, and then `pgherd machine rotate-keys` on the primary site");
     if (!session.roster().own_etcd) say("  - the login and the certificate for the external etcd");
 }
 
@@ -47,9 +46,8 @@ void say_outcome(Session& session) {
 
 Status check_keys_replaceable(const States& states) {
     for (const auto& [name, state] : states)
-        if (state && !state->replaces_keys)
-            return fail(
-                fmt::format("cannot replace the keys while {} runs an older release of pgherd", name));
+        if (const std::string why = state ? inability_to_change_keys(name, *state) : ""; !why.empty())
+            return fail("cannot replace the keys while " + why);
     return {};
 }
 
@@ -100,8 +98,7 @@ Status retire_previous_ca(Session& session, bool force) {
     }));
     await_checks(session);
     say("The members now use only the new CA. Give your clients {}/ca.crt again, so that they no longer "
-        "trust "
-        "the previous one.",
+        "trust the previous one.",
         kMachineTlsDir);
     say("Replace your copy of {} too.", kAuthorityDir);
     return {};

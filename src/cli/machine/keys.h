@@ -9,7 +9,7 @@ namespace pgherd::machine {
 inline constexpr const char* kKeyChangeEffect =
     "The superuser and the REST API will get new passwords, and all tokens will be revoked.";
 
-// Refuses a cluster in which a machine would ignore the request, or drop it from the roster.
+// Refuses a cluster in which a machine could not follow the change.
 Status check_keys_replaceable(const States& states);
 // Waits for the change that the roster asks for, and says which secrets are left to the administrator.
 Status await_key_change(Session& session);

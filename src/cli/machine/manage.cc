@@ -116,7 +116,7 @@ Status remove_named(Session& session, const std::string& name, bool keep_keys, b
     PGHERD_CHECK(await_removal(session, leaving));
     say("{} was removed. To use that machine again, run `pgherd machine reset` on it.", name);
     if (!keep_keys && !replaceable)
-        fmt::print(stderr, "Warning: {}. After its upgrade, run `pgherd machine rotate-keys`.\n",
+        fmt::print(stderr, "Warning: {}. Correct that, and run `pgherd machine rotate-keys`.\n",
                    replaceable.error().message);
     if (leaving.id == session.identity().self.id) {
         if (replaces_keys) say("The others are replacing their keys; see `pgherd machine list` there.");

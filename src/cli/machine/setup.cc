@@ -161,6 +161,7 @@ Status write_setup(const Setup& setup) {
         const local::ActingAs acting(user);
         PGHERD_CHECK(write_private_files(setup, files));
     }
+    if (setup.sandbox) PGHERD_CHECK(put_file(kSandboxDropIn, unit_sandbox(), 0644));
     for (const MemberFile& file : files)
         if (!file.secret) PGHERD_CHECK(put_file(file.path, file.text, 0644));
     return {};

@@ -38,6 +38,7 @@ struct Setup {
     ClusterSpec cluster;
     MemberSpec member;
     std::map<std::string, std::string> secrets;  // by their paths
+    bool sandbox = true;
 };
 // Creates the directories that PostgreSQL's user writes to.
 Status make_directories(const MemberSpec& member);

@@ -87,6 +87,7 @@ Status add_credentials(Admission& admission) {
 Async<Admission> admission_for(Keeper& keeper, Application application) {
     PGHERD_CO_CHECK(co_await keeper.update([&](Roster& roster) { return consider(roster, application); }));
     Admission admission{keeper.home().identity.cluster, keeper.home().roster, own_etcd_store()};
+    admission.sandbox = application.machine.witness || !trim(read_file(kSandboxDropIn).value_or("")).empty();
     if (!application.machine.witness) PGHERD_CO_CHECK(add_credentials(admission));
     co_return admission;
 }

@@ -12,6 +12,7 @@
 #include "lib/base/text.h"
 #include "lib/eventloop/spawn.h"
 #include "platform/machine/certificates.h"
+#include "platform/machine/own_passwords.h"
 #include "platform/machine/shared_files.h"
 #include "platform/roster/key_change.h"
 #include "platform/roster/resilience.h"
@@ -122,6 +123,7 @@ asio::awaitable<void> Keeper::keep() {
         state_.trouble = trouble;
         state_.votes = votes;
         state_.alarm = alarm;
+        state_.unmanaged_password = unmanaged_password();
         // On a member, the steward checks the binaries.
         state_.outdated = home_.identity.self.witness && has_outdated_process();
         const Entry* self = home_.roster.with_id(home_.identity.self.id);

@@ -7,6 +7,7 @@
 #include "cluster/patroni/agent_config.h"
 #include "lib/base/random_password.h"
 #include "lib/base/text.h"
+#include "lib/json/fields.h"
 #include "platform/machine/home.h"
 #include "platform/systemd/render_machine.h"
 #include "postgres/scram/scram.h"
@@ -33,19 +34,6 @@ Async<bool> has_password(sql::Connection& session, std::string role, std::string
     co_return scram_accepts(verifier, password) || postgres::md5_accepts(verifier, role, password);
 }
 
-// The administrator may have configured a password, or another file.
-Status check_in_use(const AgentConfig& agent, const std::map<std::string, std::string>& passwords) {
-    std::map<std::string, std::string> configured{{std::string(kRestPasswordFile), agent.restapi.password}};
-    for (const auto& [file, account] : kRolePasswordFiles)
-        if (const Credentials& user = agent.postgres.*account; !user.username.empty())
-            configured[file] = user.own_password.value_or(user.password);
-    for (const auto& [file, password] : configured)
-        if (passwords.contains(file) && passwords.at(file) != password)
-            return fail(fmt::format("{} does not use the new password in {}/{}; give it that password",
-                                    kMachineAgentFile, kMachineSecretsDir, file));
-    return {};
-}
-
 Async<void> end_sessions(sql::Connection& session, std::string role, std::string address, Instant deadline) {
     PGHERD_CO_CHECK(co_await session.query(
         fmt::format(
@@ -56,6 +44,22 @@ Async<void> end_sessions(sql::Connection& session, std::string role, std::string
 }
 
 }  // namespace
+
+std::string unmanaged_password() {
+    const auto agent = load_agent_config(kMachineAgentFile, {});
+    if (!agent) return {};
+    const auto path_of = [](std::string_view file) { return fmt::format("{}/{}", kMachineSecretsDir, file); };
+    for (const auto& [file, account] : kRolePasswordFiles)
+        if (const Credentials& user = agent->postgres.*account;
+            !user.password.empty() && user.password_file != path_of(file))
+            return file;
+    const std::string rest_file = path_of(kRestPasswordFile);
+    const bool ctl_has_own = object_or_empty(agent->document, "ctl").contains("authentication");
+    if ((!agent->restapi.password.empty() && agent->restapi.password_file != rest_file) ||
+        (ctl_has_own && agent->ctl.password_file != rest_file))
+        return std::string(kRestPasswordFile);
+    return {};
+}
 
 Result<std::map<std::string, std::string>> make_own_passwords(bool follows_remote) {
     std::map<std::string, std::string> passwords;
@@ -71,7 +75,6 @@ Async<bool> take_own_passwords(Roster roster, bool follows_remote) {
     for (const auto& [name, password] : passwords)
         PGHERD_CO_CHECK(put_file(fmt::format("{}/{}", kMachineSecretsDir, name), password + "\n"));
     PGHERD_CO_TRY(const AgentConfig agent, load_agent_config(kMachineAgentFile, {}));
-    PGHERD_CO_CHECK(check_in_use(agent, passwords));
     const Instant deadline = after(kLoginPatience);
     PGHERD_CO_TRY(const auto session,
                   co_await steward::connect_as_superuser(agent, "postgres", deadline, "pgherd machine"));

@@ -9,6 +9,10 @@
 
 namespace pgherd::machine {
 
+// The name of a password file that the agent's configuration does not use, because the administrator has
+// given it that password in another way. Empty if there is none.
+std::string unmanaged_password();
+
 // By the names of their files. A cluster that follows another gets only a REST password, because its roles
 // are copies of the other's.
 Result<std::map<std::string, std::string>> make_own_passwords(bool follows_remote);

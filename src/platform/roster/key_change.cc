@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "lib/base/text.h"
 #include "platform/roster/token.h"
+#include "platform/systemd/render_machine.h"
 #include "postgres/scram/scram.h"
 
 namespace pgherd::machine {
@@ -38,12 +41,19 @@ bool keys_are_in_transit(const KeyChange& change) {
     return change.step >= KeyStep::trust && change.step <= KeyStep::revoke;
 }
 
+std::string inability_to_change_keys(const std::string& name, const State& state) {
+    if (!state.replaces_keys) return name + " runs an older release of pgherd";
+    if (state.unmanaged_password.empty()) return {};
+    return fmt::format("the agent of {} does not read its password from {}/{}", name, kMachineSecretsDir,
+                       state.unmanaged_password);
+}
+
 std::string key_change_obstacle(const Roster& roster, const States& states) {
     for (const Entry& entry : roster.machines) {
         const State* state = state_of(states, entry.name);
         if (!entry.joined) return entry.name + " has not finished joining";
         if (!state) return entry.name + " is unreachable";
-        if (!state->replaces_keys) return entry.name + " runs an older release of pgherd";
+        if (std::string why = inability_to_change_keys(entry.name, *state); !why.empty()) return why;
     }
     for (const Entry& entry : roster.machines)
         if (const State* state = state_of(states, entry.name);

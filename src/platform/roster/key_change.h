@@ -25,6 +25,8 @@ void request_key_change(Roster& roster);
 // Whether some machines may refuse the keys that a new machine would be given.
 bool keys_are_in_transit(const KeyChange& change);
 
+// Why that machine could not follow a change. Empty if it could.
+std::string inability_to_change_keys(const std::string& name, const State& state);
 // Why a change can neither begin nor restart an etcd now. Empty if it can.
 std::string key_change_obstacle(const Roster& roster, const States& states);
 // `next`: the fingerprint of the new keys.

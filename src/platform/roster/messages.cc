@@ -100,6 +100,7 @@ void fields(Codec& codec, Admission& admission) {
     codec.always("etcd", admission.etcd);
     codec.always("files", admission.files);
     codec.field("internal_backup_tls", admission.internal_backup_tls);
+    codec.field("sandbox", admission.sandbox);
 }
 
 void fields(Codec& codec, State& state) {
@@ -112,6 +113,7 @@ void fields(Codec& codec, State& state) {
     codec.always("time", state.time);
     codec.field("alarm", state.alarm);
     codec.field("replaces_keys", state.replaces_keys);
+    codec.field("unmanaged_password", state.unmanaged_password);
     codec.field("unconfined", state.unconfined);
     codec.field("broken_links", state.broken_links);
 }

@@ -89,20 +89,22 @@ struct Admission {
     EtcdStore etcd;
     std::map<std::string, std::string> files;  // passwords and the like, in base64, by their paths
     bool internal_backup_tls = false;          // the members' backup servers use the internal CA
+    bool sandbox = false;  // the admitting member has one, so the cluster's commands work in it
 };
 
 // GET /state.
 struct State {
     std::string id;
     Version version;
-    bool votes = false;          // its etcd is a voter, and has just served a linearizable read
-    std::string trouble;         // why its latest pass failed
-    bool settled = false;        // etcd's voters are those of the roster
-    bool outdated = false;       // it is a witness, and one of its processes runs a replaced binary
-    std::int64_t time = 0;       // seconds since 1970
-    std::string alarm;           // one that its etcd has raised, such as NOSPACE
-    bool replaces_keys = false;  // its release can follow a change of the keys
-    bool unconfined = false;     // its unit was set up without a sandbox
+    bool votes = false;              // its etcd is a voter, and has just served a linearizable read
+    std::string trouble;             // why its latest pass failed
+    bool settled = false;            // etcd's voters are those of the roster
+    bool outdated = false;           // it is a witness, and one of its processes runs a replaced binary
+    std::int64_t time = 0;           // seconds since 1970
+    std::string alarm;               // one that its etcd has raised, such as NOSPACE
+    bool replaces_keys = false;      // its release can follow a change of the keys
+    std::string unmanaged_password;  // the name of a password file that its agent does not use
+    bool unconfined = false;         // its unit was set up without a sandbox
     std::map<std::string, std::string> broken_links;  // why it cannot use a voter's etcd, by the voter's name
 };
 // By name. An unreachable machine has an error.

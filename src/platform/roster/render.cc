@@ -89,7 +89,6 @@ std::vector<MemberFile> managed_files(const ClusterSpec& cluster, const MemberSp
         witness ? std::vector{witness_file(cluster, member)} : machine_files(cluster, member);
     files.push_back({kUnitDropIn, fmt::format(kDropIn, fmt::arg("data_dir", member.data_dir),
                                               fmt::arg("removed", kRemovedFile))});
-    files.push_back({kSandboxDropIn, std::string(unit_sandbox())});
     files.push_back({kMachineLayer, supervise::layer_yaml(machine_layer(witness))});
     return files;
 }

@@ -120,6 +120,8 @@ TEST(KeyChange, WaitsForAMachineThatIsDownOrRunsAnOlderRelease) {
     States states = states_of(roster);
     states["c"]->replaces_keys = false;
     EXPECT_EQ(key_change_obstacle(roster, states), "c runs an older release of pgherd");
+    states["b"]->unmanaged_password = "rewind-password";
+    EXPECT_TRUE(key_change_obstacle(roster, states).ends_with("/etc/pgherd/secrets/rewind-password"));
 }
 
 TEST(KeyChange, TheStatusWarnsUntilARemovedMachineHasNoValidKeyLeft) {
