@@ -126,3 +126,21 @@ def remove_publications_as_advised(source, herd):
     if any("still has the import's publications" in finding["text"] for finding in duty["orders"][duty["import"]["id"]]["findings"]):
         guide = pathlib.Path(paths.ROOT, "docs/install/import.md").read_text()
         source.sql(re.search(r"```sql\n(SELECT pg_drop_replication_slot.*?)```", guide, re.DOTALL)[1])
+
+
+def test_a_standby_that_already_has_a_new_replication_password_continues_the_import():
+    with contextlib.closing(Source(paths.postgres_bin())) as source, backed_up.cluster(members=2) as herd:
+        def change_password(member):
+            file = pathlib.Path(herd.directory, member, "agent.yml")
+            file.write_text(file.read_text().replace(pathlib.Path(herd.directory, "replication.password").read_text().strip(), "another"))
+            herd.ctl("reload", member, "--force")
+        source.create(*imports.SMALL)
+        herd.ctl(*import_words(source))
+        leader = herd.wait_healthy()
+        standby, = set(herd.ports) - {leader}
+        change_password(standby)
+        herd.ctl("switchover", "--candidate", standby, "--force")
+        change_password(leader)
+        source.sql("insert into log default values")
+        rows = source.sql("select count(*) from log")
+        wait_for("the row", lambda: herd.sql("select count(*) from log", database=imports.staging(herd)) == rows, 60)
