@@ -164,10 +164,10 @@ def test_a_watchdog_that_is_not_usable_is_reported_by_the_leader_and_by_a_standb
                 with edited(member) as config:
                     config["watchdog"] = watchdog
 
-        def status_says(text):
+        def status_says(text, result="WARNING", code=0):
             told = subprocess.run(cluster.ctl("status", "--format", "json"), capture_output=True, text=True, timeout=60, check=False)
-            rows = [row for row in json.loads(told.stdout) if row["State"] == "failing" and text in row["Text"]]
-            return told.returncode == 1 and sorted(row["Member"] for row in rows) == ["a", "b"]
+            rows = [row for row in json.loads(told.stdout) if row["Result"] == result and text in row["Text"]]
+            return told.returncode == code and sorted(row["Member"] for row in rows) == ["a", "b"]
 
         def reload():
             for member in cluster.members:
@@ -176,13 +176,13 @@ def test_a_watchdog_that_is_not_usable_is_reported_by_the_leader_and_by_a_standb
         configure(mode="automatic", device=str(device))
         cluster.start()
         wait_for("the missing device", lambda: status_says("softdog"), 15)
-        for member in cluster.members:
-            assert re.search(r"^pgherd_needs_operator\S* 1$", member.request("GET", "/metrics")[1], re.MULTILINE)
         device.touch(0o600)
         wait_for("the plain file", lambda: status_says("is not a watchdog"), 15)
-        configure(mode="automatic", device=f"{device}1")
+        configure(mode="required", device=f"{device}1")
         reload()
-        wait_for("the setting that needs a restart", lambda: status_says("Restart the agent"), 15)
+        wait_for("the setting that needs a restart", lambda: status_says("Restart the agent", "FAILED", 1), 15)
+        for member in cluster.members:
+            assert re.search(r"^pgherd_needs_operator\S* 1$", member.request("GET", "/metrics")[1], re.MULTILINE)
         configure(mode="off")
         reload()
         wait_for("a status that is well", lambda: witness.status_is_well(cluster), 15)

@@ -314,10 +314,12 @@ void Agent::schedule(std::optional<Instant> wake) {
     timer_ = ports_.clock.call_at(next, scope_.bind([this] { tick(); }));
 }
 
-void Agent::warn_of_watchdog(std::string warning) {
-    if (warning.empty()) return void(state_.troubles.erase("watchdog"));
-    if (std::exchange(state_.troubles["watchdog"], warning) != warning)
-        ports_.log.warning("watchdog", warning);
+void Agent::warn_of_watchdog(const std::string& warning) {
+    const bool required = state_.config.watchdog.mode == WatchdogConfig::Mode::required;
+    (required ? state_.warnings : state_.troubles).erase("watchdog");
+    Troubles& shown = required ? state_.troubles : state_.warnings;
+    if (warning.empty()) return void(shown.erase("watchdog"));
+    if (std::exchange(shown["watchdog"], warning) != warning) ports_.log.warning("watchdog", warning);
 }
 
 void Agent::shutdown(Then done) {

@@ -98,6 +98,7 @@ void add_health(api::MemberStatus& status, const AgentState& state) {
     }
     status.troubles = own_troubles(state);
     status.needs_operator = in_one_text(status.troubles);
+    status.warnings = state.warnings;
     if (speaks_for_site(state)) status.site = state.site;
 }
 

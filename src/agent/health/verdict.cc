@@ -93,6 +93,7 @@ void check_agent(const std::string& member, const api::MemberStatus& status, std
         "See that gateway's log: `pgherd ctl logs -s gateway`, or `kubectl logs` for a pod of its own.";
     for (const auto& [topic, text] : status.troubles)
         add(topic, Level::failed, text, topic == "gateways" ? kSeeGatewayLog : kSeeLog);
+    for (const auto& [topic, text] : status.warnings) add(topic, Level::warning, text, "");
     // Earlier releases have no topics.
     if (status.troubles.empty() && !status.needs_operator.empty())
         add("agent", Level::failed, status.needs_operator, kSeeLog);

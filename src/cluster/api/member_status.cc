@@ -73,6 +73,7 @@ void health_fields(Codec& codec, MemberStatus& status) {
     codec.field("ailment_text", status.ailment_text);
     codec.field("needs_operator", status.needs_operator);
     codec.field("troubles", status.troubles);
+    codec.field("warnings", status.warnings);
     codec.field("site", status.site);
 }
 

@@ -105,6 +105,7 @@ struct MemberStatus {
     std::string ailment_text;
     std::string needs_operator;
     Troubles troubles;
+    Troubles warnings;
     std::optional<SiteStatus> site;  // of the leader, if there are two sites
 
     // Its agent and its configuration.
