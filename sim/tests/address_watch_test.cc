@@ -1,4 +1,4 @@
-// What a leader concludes from the answers at a standby's address.
+// What an agent concludes from the answers at a standby's address, and at its own.
 #include "agent/brain/address_watch.h"
 
 #include <gtest/gtest.h>
@@ -19,7 +19,7 @@ class AgentAtAnAddress final : public Peers {
     void identify(const std::string&, Instant, Done<PeerAgent> done) override {
         clock_.post([found = id, done = std::move(done)]() mutable {
             if (found.empty()) return done(fail(ErrorCode::unavailable, "connection refused"));
-            done(PeerAgent{.member = {}, .id = found});
+            done(PeerAgent{.member = {MemberName("c1"), "", {}}, .id = found});
         });
     }
     void ask(const std::string&, Instant, Done<PeerStatus>) override {}
@@ -51,12 +51,20 @@ class AddressWatchTest : public ::testing::Test {
     }
     std::optional<Reach> reach_after(Duration time) {
         for (Duration spent{}; spent < time; spent += 1s) {
-            watch_.see(state_);
+            watch_.see(state_, false);
             clock_.run_for(1s);
         }
-        watch_.see(state_);
+        watch_.see(state_, false);
         const auto found = state_.seen.reaches.find(standby_);
         return found == state_.seen.reaches.end() ? std::nullopt : std::optional(found->second);
+    }
+
+    bool disputes(bool lock_is_anothers = true) {
+        for (int round = 0; round < 3; ++round) {
+            watch_.see(state_, lock_is_anothers);
+            clock_.run_for(2s);
+        }
+        return state_.seen.lock_disputed;
     }
 
     const MemberName standby_{"c2"};
@@ -90,6 +98,32 @@ TEST_F(AddressWatchTest, ARestartedAgentWithAnotherAddressNeverCountsAsMoved) {
     EXPECT_EQ(reach_after(1s), std::nullopt);
     publish("second", "http://10.0.0.9:8008/patroni");
     EXPECT_EQ(reach_after(60s), Reach::unreachable);
+}
+
+TEST_F(AddressWatchTest, AnAgentThatIsRestartedBehindAFirewallNeverCountsAsMoved) {
+    EXPECT_EQ(reach_after(1s), std::nullopt);
+    peers_.id.clear();
+    EXPECT_EQ(reach_after(60s), Reach::unreachable);
+    publish("second", "http://10.0.0.2:8008/patroni");
+    EXPECT_EQ(reach_after(60s), Reach::unreachable);
+}
+
+TEST_F(AddressWatchTest, TheLockOfAnotherAgentIsDisputedUntilThisOneAnswersAtTheAddress) {
+    peers_.id.clear();
+    watch_.see_postgres({});
+    EXPECT_TRUE(disputes());
+    peers_.id = state_.agent_id = "own";
+    EXPECT_FALSE(disputes());
+}
+
+TEST_F(AddressWatchTest, AnAgentThatFindsPostgresRunningInheritsOnlyTheLockThatItFinds) {
+    peers_.id.clear();
+    PostgresState pg;
+    pg.postmaster = Postmaster::running;
+    watch_.see_postgres(pg);
+    EXPECT_FALSE(disputes());
+    EXPECT_FALSE(disputes(false));
+    EXPECT_TRUE(disputes());
 }
 
 }  // namespace

@@ -175,3 +175,16 @@ def test_a_voter_behind_a_new_firewall_leaves_the_set_and_the_lock_to_the_other_
     assert writer.finish()["lost"] == 0
     hidden.host.heal()
     wait_for("it to vote again", lambda: sync_state(other, hidden) == "quorum", 45)
+
+
+def test_a_copy_of_the_leader_that_cannot_ask_the_original_leaves_it_the_lock(machines):
+    leader = machines.leader()
+    postmaster = leader.postmaster
+    with contextlib.closing(copy_of(machines, leader)) as copy:
+        os.remove(f"{copy.data_dir}/postmaster.pid")  # On another machine it would name no process.
+        copy.host.cut_from(leader.host)
+        copy.start()
+        wait_for("the copy to wait", lambda: "own-lock-is-disputed" in copy.log() or leader.postmaster != postmaster, 30)
+        copy.process.terminate()
+        assert copy.process.wait(15) == 0
+    assert (machines.leader(), leader.postmaster) == (leader, postmaster)

@@ -15,11 +15,15 @@ constexpr Duration kAfterSilence = std::chrono::seconds(1);
 
 }  // namespace
 
-void AddressWatch::see(AgentState& state) {
+void AddressWatch::see_postgres(const PostgresState& pg) {
+    if (!inherits_) inherits_ = pg.postmaster != Postmaster::stopped;
+}
+
+void AddressWatch::see(AgentState& state, bool lock_is_anothers) {
     // A copy stays out, or it would take the original's place with older data as soon as that one restarts.
     if (!state.seen.cluster || state.seen.displaced) return;
     watch_others(state);
-    watch_self(state);
+    watch_self(state, lock_is_anothers);
 }
 
 void AddressWatch::watch_others(AgentState& state) {
@@ -39,6 +43,8 @@ void AddressWatch::watch_others(AgentState& state) {
             continue;
         }
         const bool lasts = clock_.now() - *watched.silent_since >= state.seen.config.ttl;
+        // An agent that outlasts its lease is running, so it is the address that has failed.
+        if (lasts && watched.has_answered) watched.answered_at.clear();
         if (watched.joined && !watched.has_answered)
             reaches[name] =
                 lasts && watched.answered_at == member.api_url ? Reach::moved : Reach::unreachable;
@@ -73,7 +79,7 @@ void AddressWatch::ask(const Member& member, Watched& watched) {
     peers_.identify(member.api_url, clock_.now() + kAddressAnswers, scope_.bind(answered));
 }
 
-void AddressWatch::watch_self(AgentState& state) {
+void AddressWatch::watch_self(AgentState& state, bool lock_is_anothers) {
     ha::Observation& seen = state.seen;
     const MemberName& self = state.config.name;
     if (const Member* leader = seen.cluster->leader_member(); leader && !led_)
@@ -83,10 +89,12 @@ void AddressWatch::watch_self(AgentState& state) {
     const bool by_another = record && record->agent_id != state.agent_id;
     if (by_another) other_writer_ = record->agent_id;
     const bool is_confirmed = at_own_address_ == state.agent_id;
-    const bool matters = by_another || (!listed_ && seen.cluster->unlocked());
+    const bool matters = by_another || lock_is_anothers || (!listed_ && seen.cluster->unlocked());
     if (!is_confirmed && matters && clock_.now() >= own_due_) ask_own_address(state);
     seen.unreachable = listed_.value_or(!is_confirmed);
     seen.displaced = other_writer_ && at_own_address_ == other_writer_;
+    if (!lock_is_anothers) inherits_ = false;
+    seen.lock_disputed = lock_is_anothers && !is_confirmed && !inherits_.value_or(false);
 }
 
 void AddressWatch::ask_own_address(const AgentState& state) {

@@ -6,6 +6,10 @@
 //
 // A member also asks its own address, to find another agent of its name there. Silence proves little, because
 // many networks do not route a machine's public address back to it. It counts only until a leader is seen.
+//
+// A lock that another agent has taken in this member's name is usually a dead predecessor's, but may be the
+// original's. This agent takes it over if it answers at the address, or if it has found PostgreSQL running.
+// Otherwise it waits for that lock to expire.
 #pragma once
 
 #include <functional>
@@ -28,7 +32,9 @@ class AddressWatch {
         : peers_(peers), clock_(clock), log_(log), changed_(std::move(changed)) {}
 
     // Asks the questions that are due, and fills in what the observation says about addresses.
-    void see(AgentState& state);
+    void see(AgentState& state, bool lock_is_anothers);
+    // To be called before `see`, once PostgreSQL has been observed.
+    void see_postgres(const PostgresState& pg);
 
   private:
     // What the leader knows of one agent of another member.
@@ -43,7 +49,7 @@ class AddressWatch {
 
     void watch_others(AgentState& state);
     void ask(const Member& member, Watched& watched);
-    void watch_self(AgentState& state);
+    void watch_self(AgentState& state, bool lock_is_anothers);
     void ask_own_address(const AgentState& state);
 
     Peers& peers_;
@@ -56,6 +62,7 @@ class AddressWatch {
     std::optional<bool> listed_;                 // as unreachable, by the last leader that was seen
     std::optional<std::string> other_writer_;    // the last other agent that was seen in this member's record
     std::optional<std::string> at_own_address_;  // the agent of this member's name that has answered there
+    std::optional<bool> inherits_;               // the lock, because it has found PostgreSQL running under it
     Instant own_due_;
     Scope scope_;
 };

@@ -188,7 +188,9 @@ void Agent::observe() {
     delay_.see(state_);
     observe_self();
     observe_leader();
-    address_watch_.see(state_);
+    if (instance_.observed()) address_watch_.see_postgres(seen.pg);
+    address_watch_.see(state_, lease_.taken_by_another_agent());
+    lease_.set_disputed(seen.lock_disputed);
     observe_sync_record();
     observe_failsafe();
     state_.store_last_seen = mirror_.last_seen();

@@ -80,6 +80,13 @@ bool Lease::holds() const {
     return lease == id_ || (next_.value() != 0 && lease == next_);
 }
 
+bool Lease::taken_by_another_agent() const {
+    const auto view = mirror_.view();
+    if (!view || !view->led_by(self_)) return false;
+    const LeaseId lease = view->leader->lease;
+    return lease.value() == 0 || (lease != id_ && lease != next_ && lease != former_id_);
+}
+
 // This member makes a new cluster: its primary runs before there is a lock, for as long as the lease.
 bool Lease::initializes() const {
     auto view = mirror_.view();
@@ -161,6 +168,7 @@ void Lease::not_granted(const Error& error, Duration ttl) {
 }
 
 void Lease::take_into_use() {
+    if (id_.value() != 0) former_id_ = id_;
     id_ = std::exchange(next_, LeaseId());
     granted_ttl_ = next_ttl_;
     valid_until_ = next_valid_until_;
@@ -190,7 +198,7 @@ void Lease::keep() {
 void Lease::ended(LeaseId lease) {
     if (lease != id_) return;
     log_.warning("lease-lost", "this member's lease has expired in the store");
-    id_ = LeaseId();
+    former_id_ = std::exchange(id_, LeaseId());
     grant_due_ = Instant{};  // ask for a new one at once
 }
 
@@ -261,7 +269,7 @@ void Lease::take(Expectation expect) {
 void Lease::retake(LeaseId lease) {
     std::string key(kLeader);
     auto view = mirror_.view();
-    if (!view || !view->leader || mirror_.writing(key)) return;
+    if (!view || !view->leader || mirror_.writing(key) || disputed_) return;
     bool held = holds();
     mirror_.write({key, IfRevision{view->leader->modified}, self_.text(), lease}, call_limit(),
                   [this, lease, held](Result<Revision> result) {
@@ -297,7 +305,8 @@ void Lease::forget_former_leader() {
 void Lease::release() {
     std::string key(kLeader);
     auto view = mirror_.view();
-    if (!view || !view->led_by(self_) || mirror_.writing(key) || kept_for_former_leader()) return;
+    if (!view || !view->led_by(self_) || mirror_.writing(key) || kept_for_former_leader() || disputed_)
+        return;
     // A deletion that arrives late must not delete a lock that this member has taken since.
     released_ = view->leader->modified;
     mirror_.write({key, IfRevision{released_}, std::nullopt, {}}, call_limit(),

@@ -38,6 +38,8 @@ class Lease {
     // of it, which is also the most.
     void keep_margin(Duration margin) { margin_ = margin; }
     Duration margin() const;
+    // While the lock is disputed, it is neither taken over nor released.
+    void set_disputed(bool disputed) { disputed_ = disputed; }
     // Gets, renews and moves the lease when that is due. `renew_lock`: if this member has the lock, it is to
     // keep it.
     void tick(bool renew_lock);
@@ -71,6 +73,8 @@ class Lease {
     Instant next_due() const;
     // The leader record names this member and hangs on its lease.
     bool holds() const;
+    // It names this member, but hangs on a lease that this agent has not had.
+    bool taken_by_another_agent() const;
     // How long this member may run a primary because of the lock. The epoch: not at all.
     Instant valid_until() const { return holds() && mirror_.watched() >= taken_ ? armed_until_ : Instant{}; }
     // The end of the lease, less the margin.
@@ -126,7 +130,9 @@ class Lease {
     Duration loop_wait_ = std::chrono::seconds(10);
     Duration margin_{};
     bool paused_ = false;
+    bool disputed_ = false;
     LeaseId id_;
+    LeaseId former_id_;
     Revision taken_;  // when the lock was taken; it counts once the store has shown all changes until then
     Revision picture_;
     Revision free_;  // the revision that created the leader record, if the lock was free then

@@ -240,7 +240,8 @@ void Publisher::put(const std::string& key, std::string value, LeaseId lease) {
 }
 
 void Publisher::publish(AgentState& state, const std::map<std::string, Lsn>& slots) {
-    if (!mirror_.view() || !mirror_.ok() || lease_.id().value() == 0 || state.seen.displaced) return;
+    if (!mirror_.view() || !mirror_.ok() || lease_.id().value() == 0) return;
+    if (state.seen.displaced || state.seen.lock_disputed) return;  // The record may be a running agent's.
     Instant now = clock_.now();
     bool positions_due = now - positions_written_ >= std::min<Duration>(state.seen.config.loop_wait, 10s);
     if (positions_due) positions_written_ = now;

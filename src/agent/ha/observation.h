@@ -294,9 +294,10 @@ struct Observation {
     std::optional<Rehearsal> rehearsal;
 
     // --- whether members are at the addresses that they publish
-    Reaches reaches;           // of the others, while this member leads
-    bool unreachable = false;  // this member
-    bool displaced = false;    // another agent with this member's name and record answers at its address
+    Reaches reaches;             // of the others, while this member leads
+    bool unreachable = false;    // this member
+    bool displaced = false;      // another agent with this member's name and record answers at its address
+    bool lock_disputed = false;  // another agent has the lock in this member's name, and may still be running
 
     // --- the others
     std::map<MemberName, Instant> last_in_store;  // also of members whose record has ended

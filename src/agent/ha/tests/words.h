@@ -21,6 +21,7 @@ inline void set_self(World& w, const std::vector<std::string>& words) {
            {"qualifier", [&](auto& v) { self.qualifier = v; }},
            {"unreachable", [&](auto&) { w.seen.unreachable = true; }},
            {"displaced", [&](auto&) { w.seen.displaced = true; }},
+           {"lock_disputed", [&](auto&) { w.seen.lock_disputed = true; }},
            {"no_watchdog", [&](auto&) { w.seen.watchdog_usable = false; }},
            {"priority", [&](auto& v) { self.priority = std::stoi(v); }}})
         .apply(words);
