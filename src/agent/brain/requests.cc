@@ -13,6 +13,7 @@
 #include "cluster/patroni/site_state.h"
 #include "cluster/spec/cluster_document.h"
 #include "cluster/spec/former_users.h"
+#include "cluster/spec/hashes_apart.h"
 #include "lib/base/assert.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
@@ -73,6 +74,11 @@ void Requests::put_config(JsonObject document, Answer answer) {
 // Only what changes is looked at closely, by PostgreSQL if it is a parameter: a mistake of yesterday does not
 // forbid other changes.
 void Requests::check_config(JsonObject document, Answer answer) {
+    if (const std::string key = key_with_lost_hash(state_.seen.config.document, document); !key.empty())
+        return answer(
+            {400, fmt::format("invalid configuration: key \"{}\" contains (hidden) in place of a "
+                              "hash; read the configuration with the REST API's login before you edit it",
+                              key)});
     auto understood = parse_dynamic_config(document);
     if (!understood) return answer({400, "invalid configuration: " + understood.error().message});
     if (const Status care = check_new_care(document, state_.seen.config.document); !care)

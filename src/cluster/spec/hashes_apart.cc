@@ -43,4 +43,20 @@ void keep_hidden_hashes(const JsonObject& before, JsonObject& wanted) {
         if (const Json* former = before.if_contains(key)) unhide(*former, value);
 }
 
+std::string key_with_lost_hash(const JsonObject& before, const JsonObject& wanted) {
+    for (const auto& [key, value] : wanted) {
+        const Json* former = before.if_contains(key);
+        if (!former) continue;
+        if (former->is_object() && value.is_object()) {
+            const std::string inner = key_with_lost_hash(former->get_object(), value.get_object());
+            if (!inner.empty()) return std::string(key) + "." + inner;
+        } else if (const std::string text = to_text(*former); without_hashes(text) != text &&
+                                                              !text.contains("(hidden)") &&
+                                                              to_text(value).contains("(hidden)")) {
+            return key;
+        }
+    }
+    return {};
+}
+
 }  // namespace pgherd

@@ -4,6 +4,7 @@
 
 #include "cluster/spec/access.h"
 #include "cluster/spec/cluster_document.h"
+#include "cluster/spec/hashes_apart.h"
 #include "lib/base/text.h"
 #include "lib/json/yaml.h"
 
@@ -48,6 +49,10 @@ TEST(WrittenBack, AConfigurationKeepsTheHashesThatItsReaderHasNotSeen) {
     EXPECT_EQ(users.at("b").at("password"), "(hidden)") << "which is refused";
     users.erase("b");
     EXPECT_EQ(wanted, before);
+    EXPECT_EQ(key_with_lost_hash(before, wanted), "");
+    wanted["pgherd"].at("databases").at("d").at("init_sql").at(0) = "SELECT '(hidden)', 2";
+    keep_restrictions(before, wanted);
+    EXPECT_EQ(key_with_lost_hash(before, wanted), "pgherd.databases.d.init_sql");
 }
 
 TEST(FormerUsers, AreNoBusinessOfTheSteward) {
