@@ -54,9 +54,13 @@ const SiteSecrets* SiteKeyring::current() const {
     return site && secrets_ && secrets_->key_number >= site->key_step / kStepsPerKey ? &*secrets_ : nullptr;
 }
 
-// Without a password for the REST API, the old link would be enough to read a new key from the store.
+// Without a REST password that is not in the link, the old link would be enough to read a new key from the
+// store.
 std::optional<std::int64_t> SiteKeyring::key_step() const {
-    if (!state_.seen.config.site || !secrets_ || state_.config.restapi.password.empty()) return std::nullopt;
+    const std::string& password = state_.config.restapi.password;
+    if (!state_.seen.config.site || !secrets_ || password.empty()) return std::nullopt;
+    for (const auto& [key, account] : site_accounts_of(state_.config.postgres))
+        if (account.password == password) return std::nullopt;
     return secrets_->key_step();
 }
 

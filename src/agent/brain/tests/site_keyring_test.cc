@@ -56,6 +56,8 @@ TEST_F(SiteKeyringTest, StoresTheKeyAgainUnderANewPasswordOfTheRestApi) {
 TEST_F(SiteKeyringTest, CannotReplaceTheKeyWithoutAPasswordOfTheRestApi) {
     store_has(old_);
     EXPECT_EQ(keyring_.key_step(), 0);
+    state_.config.restapi.password = state_.config.postgres.replication.password;
+    EXPECT_FALSE(keyring_.key_step()) << "which is in the link";
     state_.config.restapi.password.clear();
     EXPECT_FALSE(keyring_.key_step());
 }
