@@ -186,3 +186,21 @@ def test_a_watchdog_that_is_not_usable_is_reported_by_the_leader_and_by_a_standb
         configure(mode="off")
         reload()
         wait_for("a status that is well", lambda: witness.status_is_well(cluster), 15)
+
+
+def test_a_standby_without_its_required_watchdog_is_no_successor_until_it_is_restarted_without_one():
+    with contextlib.closing(Cluster(store="sqlite", names="ab", user="postgres")) as cluster:
+        a, b = cluster.members
+        with edited(b) as config:
+            config["watchdog"] = {"mode": "required", "device": f"{cluster.directory}/none"}
+        a.start()
+        cluster.wait_leader()
+        b.start()
+        cluster.wait_healthy()
+        postmaster = a.postmaster
+        told = subprocess.run(cluster.ctl("switchover", "--force"), capture_output=True, text=True, timeout=60, check=False)
+        assert (told.returncode, a.postmaster) == (1, postmaster), told
+        with edited(b) as config:
+            config["watchdog"]["mode"] = "off"
+        assert b.request("POST", "/reload")[0] == 202
+        wait_for("the status to ask for a restart", lambda: "Restart the agent" in b.status()["needs_operator"], 15)

@@ -316,8 +316,9 @@ void Agent::schedule(std::optional<Instant> wake) {
     timer_ = ports_.clock.call_at(next, scope_.bind([this] { tick(); }));
 }
 
-void Agent::warn_of_watchdog(const std::string& warning) {
-    const bool required = state_.config.watchdog.mode == WatchdogConfig::Mode::required;
+void Agent::warn_of_watchdog(const std::string& warning, bool cannot_lead) {
+    state_.lacks_watchdog = cannot_lead;
+    const bool required = cannot_lead || state_.config.watchdog.mode == WatchdogConfig::Mode::required;
     (required ? state_.warnings : state_.troubles).erase("watchdog");
     Troubles& shown = required ? state_.troubles : state_.warnings;
     if (warning.empty()) return void(shown.erase("watchdog"));

@@ -76,7 +76,8 @@ class Agent {
     // What an administrator must do for the server of the store. Empty: nothing.
     void warn_of_store(std::string warning) { store_warning_ = std::move(warning); }
     // The same for the watchdog device. The status fails only if the watchdog is required.
-    void warn_of_watchdog(const std::string& warning);
+    // `cannot_lead`: the guard requires a device that it would fail to use.
+    void warn_of_watchdog(const std::string& warning, bool cannot_lead);
     // How long a primary may run after a renewal of its lease.
     Duration time_as_primary() const { return state_.seen.config.ttl - lease_.margin(); }
     // After SIGTERM. Stops PostgreSQL, unless the cluster is paused, and gives up the lock.

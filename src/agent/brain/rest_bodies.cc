@@ -84,7 +84,7 @@ void add_agent(api::MemberStatus& status, const AgentState& state) {
     status.parameters_not_in_force.merge(overruled_by_platform(state.config, state.seen.config));
     status.scheduled_restart = state.scheduled_restart.transform(api::PlannedRestart::of);
     status.crashed_lately = state.published.crashed_lately;
-    status.watchdog_failed = !state.seen.watchdog_usable;
+    status.watchdog_failed = !state.seen.watchdog_usable || state.lacks_watchdog;
     status.room = state.seen.pg.room;
     status.agent_id = state.agent_id;
     status.agent = {std::string(kPatroniVersion), state.config.scope, state.config.name.text()};

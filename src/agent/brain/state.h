@@ -47,6 +47,7 @@ struct AgentState {
     std::vector<std::string> uncopied_slots;    // permanent logical ones that a promotion here would lose
     std::map<std::string, Lsn> failsafe_slots;  // as the leader has last told them without the store
     Troubles troubles;                          // of the agent itself
+    bool lacks_watchdog = false;                // although its guard requires one
     Troubles warnings;                          // the same, if its configuration tolerates them
     std::map<std::string, std::uint64_t> rule_counts;  // how often each rule decided
     std::map<std::string, Duration> operation_took;    // the last successful one of each kind

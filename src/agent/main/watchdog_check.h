@@ -9,7 +9,7 @@
 
 namespace pgherd::app {
 
-// Empty if the watchdog is off, or if nothing is known to be wrong with it. `remaining`: how long a renewed
+// Empty if nothing is known to be wrong with the watchdog. `remaining`: how long a renewed
 // lease lets a primary run.
 std::string watchdog_trouble(const WatchdogConfig& config, const guard::WatchdogStatus& status,
                              Duration remaining);

@@ -71,7 +71,8 @@ enum class PostmasterPhase : std::uint32_t {
 
 // Only a member with a deadline opens its watchdog, so a standby has nothing to report but the device.
 struct WatchdogStatus {
-    char device[kTextSize] = {};   // as the guard was started with it; empty: the watchdog is off
+    char device[kTextSize] = {};  // as the guard was started with it; empty: the watchdog is off
+    std::uint32_t required = 0;
     std::uint32_t open = 0;        // the guard holds the device
     char failure[kTextSize] = {};  // why the latest deadline could not be set on it
     bool operator==(const WatchdogStatus&) const = default;

@@ -74,7 +74,7 @@ void Watchdog::disarm() {
 }
 
 WatchdogStatus Watchdog::status() const {
-    WatchdogStatus status{.open = fd_ >= 0};
+    WatchdogStatus status{.required = mode_ == WatchdogMode::required, .open = fd_ >= 0};
     if (mode_ != WatchdogMode::off) device_.copy(status.device, kTextSize - 1);
     failure_.copy(status.failure, kTextSize - 1);
     return status;
