@@ -223,9 +223,11 @@ Status plan_cluster_secret(const Observed& observed, const SecretKey& superuser,
     const std::string name = observed.name + "-passwords";
     const JsonObject& secret = observed.find(Kind::secret, name);
     const auto is_there = [&](const char* key) { return !secret_value(secret, key).empty(); };
-    PGHERD_CHECK(check_owner(
-        observed, secret,
-        std::ranges::any_of(kClusterPasswords, is_there) || is_there("ca.key") || superuser.secret == name));
+    // A Secret that was in use stays so after a user has emptied it, to have its keys replaced.
+    const bool was_in_use = !kubernetes::annotation_of(secret, kUsesTlsSecret).empty();
+    PGHERD_CHECK(check_owner(observed, secret,
+                             was_in_use || std::ranges::any_of(kClusterPasswords, is_there) ||
+                                 is_there("ca.key") || superuser.secret == name));
     SecretValues values = cluster_secret_values(observed, secret);
     take_site_passwords(observed, secret, values);
     if (!superuser.secret.empty()) {
@@ -240,8 +242,7 @@ Status plan_cluster_secret(const Observed& observed, const SecretKey& superuser,
     JsonObject fresh = new_secret(observed, name);
     merge_patch(fresh, note);
     plan_values(secret, std::move(fresh), values, plan);
-    if (!secret.empty() && kubernetes::annotation_of(secret, kUsesTlsSecret).empty())
-        plan.write(Write::Verb::patch, Kind::secret, name, std::move(note));
+    if (!secret.empty() && !was_in_use) plan.write(Write::Verb::patch, Kind::secret, name, std::move(note));
     return {};
 }
 

@@ -192,6 +192,15 @@ TEST(Takeover, KeepsThePodsAndTheirImage) {
     EXPECT_TRUE(scram_accepts(cluster.verifier("app"), cluster.secret("shop-app", "password")));
 }
 
+TEST(Takeover, RefillsTheSecretOfItsPasswordsAlthoughThatHasNoLabel) {
+    Example cluster = Example::rendered("pgherd: {users: {app: {}}}");
+    cluster.put_secret("shop-passwords", "superuser-password", "leaked");
+    cluster.settle();
+    cluster.object(Kind::secret, "shop-passwords").erase("data");
+    cluster.settle();
+    EXPECT_NE(cluster.secret("shop-passwords", "superuser-password"), "");
+}
+
 TEST(Takeover, KeepsAPasswordThatItDoesNotKnowUntilTheSecretIsDeleted) {
     const std::string verifier = *scram_verifier("in use", "salt");
     Example cluster =
