@@ -86,7 +86,7 @@ spec:
             spec.?backup.?repositories.orValue({}).map(name, spec.backup.repositories[name]))
           .filter(section, section != null)
           .map(section, section.filter(key, key.endsWith('SecretRef') || key in ['secretName', 'imagePullSecrets', 'podTemplate'])
-                               .map(key, section[key]))
+                               .map(key, section[key]).filter(value, value != [] && value != {}))
           .filter(values, size(values) > 0))
   validations:
     - expression: >-
