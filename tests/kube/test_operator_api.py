@@ -472,6 +472,17 @@ def test_a_member_can_write_only_the_records_of_its_own_cluster(kube, place):
         wait_for("a warning", lambda: "pgherd.dev/confined=true" in str(place.get(CLUSTERS, "shop")["status"]), PATIENCE)
 
 
+def test_a_pod_waits_for_a_claim_that_a_user_has_created_without_the_label(kube, place):
+    wanted = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "2Gi"}}}
+    place.create("persistentvolumeclaims", "data-shop-0", spec=wanted)
+    place.create_cluster("shop", {"members": 1, "storage": {"size": "2Gi"}})
+    with Operator(kube):
+        pod = wait_for("the pod", lambda: place.get("pods", "shop-0"), PATIENCE)
+        wait_for("the warning", lambda: "kubectl label pvc data-shop-0" in str(place.get(CLUSTERS, "shop")["status"]), PATIENCE)
+        assert place.get(CLUSTERS, "shop")["status"]["storageSize"] == "2Gi"
+        assert place.get("pods", "shop-0")["metadata"]["uid"] == pod["metadata"]["uid"]
+
+
 def specs_that_reach_secrets(schema):
     """One for each key of the definition that has Secrets in its name, or can mount them."""
     required = dict.fromkeys(schema.get("required", []), "given")
@@ -502,6 +513,7 @@ def test_only_those_who_may_create_pods_can_name_secrets(kube, place):
     wait_for("the policy", lambda: not may_create("developer", specs[0]), PATIENCE)
     assert [spec for spec in specs if may_create("developer", spec)] == []
     assert may_create("editor", specs[0]) and may_create("developer", {"users": {"app": {}, "bare": None}, "tls": {"required": True}})
+    assert may_create("developer", {"imagePullSecrets": [], "podTemplate": {}})
 
     place.create("secrets", "mine", stringData={"password": "chosen"})
     place.create_cluster("shop", {"members": 1, "superuserSecretRef": {"name": "mine"}})

@@ -147,6 +147,17 @@ bool is_scheduled(const JsonObject& pod) {
     return object_or_empty(pod, "spec").contains("nodeName");
 }
 
+std::vector<std::string> unseen_claims(const Observed& observed, const JsonObject& pod) {
+    std::vector<std::string> names;
+    if (!observed.may_read(Kind::claim)) return names;
+    for (const Json& volume : list_in(object_or_empty(pod, "spec"), "volumes"))
+        if (std::string claim =
+                text_in(object_or_empty(volume.as_object(), "persistentVolumeClaim"), "claimName");
+            observed.ordinal_of(Kind::claim, claim) && observed.find(Kind::claim, claim).empty())
+            names.push_back(std::move(claim));
+    return names;
+}
+
 bool is_seen_by_controller(const JsonObject& workload) {
     return !workload.empty() && number_in(object_or_empty(workload, "status"), "observedGeneration") ==
                                     number_in(object_or_empty(workload, "metadata"), "generation");

@@ -45,9 +45,10 @@ struct Observed {
     std::string name;
     JsonObject resource;  // empty for a cluster of plain manifests
     std::map<ObjectId, JsonObject> objects;
-    JsonObject config;                     // the dynamic configuration in the store; empty = a new cluster
-    std::set<std::string> lost_claims;     // whose volumes are bound to a node that no longer exists
-    bool has_unlabelled_claim = false;     // with a member's name; known only while is_stopped()
+    JsonObject config;                  // the dynamic configuration in the store; empty = a new cluster
+    std::set<std::string> lost_claims;  // whose volumes are bound to a node that no longer exists
+    // Claims with a member's name that a user has created. While is_stopped(), only their metadata.
+    std::map<std::string, JsonObject> unlabelled_claims;
     std::vector<JsonObject> gateway_pods;  // `objects` has only the members' pods
     // The kinds that the operator may not read. Their objects are absent here, whether or not they exist.
     std::set<Kind> forbidden;
@@ -106,6 +107,8 @@ std::string gateway_image_of(const JsonObject& pod);
 const JsonObject& template_of(const JsonObject& workload);
 bool is_ready(const JsonObject& pod);
 bool is_scheduled(const JsonObject& pod);
+// The member's claims that the pod mounts, but that are not among the observed objects.
+std::vector<std::string> unseen_claims(const Observed& observed, const JsonObject& pod);
 bool is_seen_by_controller(const JsonObject& workload);  // its status is about its present spec
 bool is_outdated(const JsonObject& pod, const JsonObject& stateful_set);
 

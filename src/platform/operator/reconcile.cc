@@ -68,14 +68,14 @@ Refusal check_certificate(const Observed& observed, const Resource& resource) {
 Refusal check_inheritance(const Observed& observed, const Resource& resource) {
     for (const JsonObject* claim : observed.all(Kind::claim))
         if (const std::string name = kubernetes::name_of(*claim);
-            name.starts_with("wal-") && !resource.shape.wal)
+            name.starts_with("wal-") && !resource.shape.wal && !is_blank_claim(*claim))
             return Finding{"InvalidSpec",
                            fmt::format("The cluster has WAL in the volume {}. Set spec.walStorage.", name)};
     if (is_managed(observed)) return std::nullopt;
     const JsonObject& first = observed.find(Kind::claim, "data-" + observed.member_name(0));
     const std::string size =
         text_in(kubernetes::section_at(first, {"spec", "resources", "requests"}), "storage");
-    if (quantity_of(Json(size)) > quantity_of(Json(resource.shape.data.size)))
+    if (!is_blank_claim(first) && quantity_of(Json(size)) > quantity_of(Json(resource.shape.data.size)))
         return Finding{"InvalidSpec", fmt::format("The cluster has volumes of {0}, and new members would get "
                                                   "smaller ones. Set `storage: {{size: {0}}}`.",
                                                   size)};

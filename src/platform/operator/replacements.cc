@@ -32,11 +32,8 @@ void replace_lost_member(const Observed& observed, const std::string& member, Pl
 }
 
 bool lacks_claim(const Observed& observed, const JsonObject& pod) {
-    if (!observed.may_read(Kind::claim)) return false;
-    return std::ranges::any_of(list_in(object_or_empty(pod, "spec"), "volumes"), [&](const Json& volume) {
-        const std::string claim =
-            text_in(object_or_empty(volume.as_object(), "persistentVolumeClaim"), "claimName");
-        return observed.ordinal_of(Kind::claim, claim) && observed.find(Kind::claim, claim).empty();
+    return std::ranges::any_of(unseen_claims(observed, pod), [&](const std::string& claim) {
+        return !observed.unlabelled_claims.contains(claim);
     });
 }
 

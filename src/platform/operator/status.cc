@@ -32,7 +32,9 @@ void add_sizes(const Observed& observed, JsonObject& status) {
         } else if (object_or_empty(observed.resource, "spec").contains(volume)) {
             status[key] = "0";
         }
-    for (const JsonObject* claim : observed.all(Kind::claim)) {
+    std::vector<const JsonObject*> claims = observed.all(Kind::claim);
+    for (const auto& [name, claim] : observed.unlabelled_claims) claims.push_back(&claim);
+    for (const JsonObject* claim : claims) {
         if (is_blank_claim(*claim)) continue;
         const char* key = kubernetes::name_of(*claim).starts_with("wal-") ? "walStorageSize" : "storageSize";
         const Json size(

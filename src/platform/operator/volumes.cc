@@ -59,6 +59,11 @@ std::string how_to_start_empty(const Observed& observed) {
 }  // namespace
 
 void plan_growth(const Observed& observed, const kubernetes::Shape& shape, Plan& plan) {
+    for (const auto& [name, claim] : observed.unlabelled_claims)
+        plan.warnings.push_back(fmt::format(
+            "The claim {0} lacks the cluster's label, so the operator neither expands nor deletes it. "
+            "Run `kubectl label pvc {0} {1}={2}`.",
+            name, kubernetes::kScopeLabel, observed.name));
     for (const JsonObject* claim : observed.all(Kind::claim)) {
         const std::string name = kubernetes::name_of(*claim);
         const auto volume = volume_of(*claim, shape);
@@ -88,7 +93,8 @@ void plan_claim_corrections(const Observed& observed, const kubernetes::Shape& s
     if (current.empty() || kubernetes::is_being_deleted(observed.stateful_set())) return;
     for (const JsonObject* claim : observed.all(Kind::claim)) {
         const std::string name = kubernetes::name_of(*claim);
-        if (!is_pending(*claim) || observed.ordinal_of(Kind::claim, name) >= observed.replicas()) continue;
+        if (!is_pending(*claim)) continue;
+        const bool in_use = observed.ordinal_of(Kind::claim, name) < observed.replicas();
         const std::string asked = text_in(object_or_empty(*claim, "spec"), "storageClassName");
         const auto volume = volume_of(*claim, shape);
         if (is_blank_claim(*claim)) {
@@ -96,7 +102,7 @@ void plan_claim_corrections(const Observed& observed, const kubernetes::Shape& s
             const JsonObject unchanged{{"resourceVersion", kubernetes::version_of(*claim)}};
             if (kubernetes::annotation_of(*claim, kAppliedClaims) != current)
                 plan.remove(Kind::claim, *claim, {{"preconditions", unchanged}});
-        } else if (volume && volume->storage_class.value_or(asked) != asked) {
+        } else if (in_use && volume && volume->storage_class.value_or(asked) != asked) {
             plan.obstacles.push_back(
                 {"ClaimPending",
                  fmt::format(
@@ -111,7 +117,7 @@ std::optional<Plan> plan_start_without_volumes(const Observed& observed, const R
     const std::vector<const JsonObject*> claims = observed.all(Kind::claim);
     const auto stays = [](const JsonObject* claim) { return !kubernetes::is_being_deleted(*claim); };
     if (resource.hibernated || !observed.is_stopped() || !observed.is_initialized() ||
-        !observed.may_read(Kind::claim) || observed.has_unlabelled_claim ||
+        !observed.may_read(Kind::claim) || !observed.unlabelled_claims.empty() ||
         std::ranges::any_of(claims, stays))
         return std::nullopt;
     Plan plan;

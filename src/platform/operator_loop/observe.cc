@@ -179,6 +179,22 @@ Async<void> find_lost_claims(World& world, Observed& observed) {
     co_return Status{};
 }
 
+// The operator may list claims, but not get them.
+Async<void> find_unlabelled_claims(World& world, Observed& observed) {
+    const std::string claims = kubernetes::collection_path(Kind::claim, observed.name_space);
+    for (const JsonObject* pod : observed.all(Kind::pod))
+        for (const std::string& name : unseen_claims(observed, *pod)) {
+            const std::string path = fmt::format("{}?fieldSelector=metadata.name%3D{}", claims, name);
+            PGHERD_CO_TRY(const JsonObject list, co_await world.call({.method = "GET", .path = path}));
+            for (const Json& item : list_in(list, "items"))
+                if (kubernetes::label_of(item.as_object(), kubernetes::kScopeLabel) == observed.name)
+                    observed.objects[{Kind::claim, name}] = item.as_object();  // newer than the first list
+                else
+                    observed.unlabelled_claims[name] = item.as_object();
+        }
+    co_return Status{};
+}
+
 // Reads the records and claims of a former cluster of this name, and ConfigMaps that would block a new one.
 Async<void> observe_before_start(World& world, Observed& observed) {
     PGHERD_CO_CHECK(co_await read_labelled(world, Kind::config_map, kubernetes::kScopeLabel, observed));
@@ -198,7 +214,7 @@ Async<void> observe_before_start(World& world, Observed& observed) {
         for (const Json& item : list_in(list, "items"))
             if (const std::string name = name_of(item.as_object());
                 observed.ordinal_of(Kind::claim, name) && observed.find(Kind::claim, name).empty())
-                observed.has_unlabelled_claim = true;
+                observed.unlabelled_claims[name] = item.as_object();
     }
     co_return Status{};
 }
@@ -273,6 +289,7 @@ Async<void> observe_cluster(World& world, Observed& observed) {
         co_return co_await read_labelled(world, Kind::secret, kubernetes::kClusterLabel, observed);
     }
     if (observed.is_stopped()) PGHERD_CO_CHECK(co_await observe_before_start(world, observed));
+    PGHERD_CO_CHECK(co_await find_unlabelled_claims(world, observed));
     observed.has_policies = co_await find_policies(world);
     tend_authority(observed);
     PGHERD_CO_CHECK(co_await observe_gateway(world, observed));

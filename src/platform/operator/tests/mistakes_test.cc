@@ -136,6 +136,17 @@ TEST(Mistakes, AClaimWithoutAVolumeKeepsNoSizeFromShrinking) {
     EXPECT_EQ(text_in(with_wrong_class().cluster.status(), "storageSize"), "0");
 }
 
+TEST(Mistakes, ClaimsWithoutVolumesDoNotBindTheNextResourceOfThatName) {
+    const SimulatedKubernetes former = with_wrong_class();
+    Example cluster("members: 1");
+    const JsonObject& blank = former.cluster.find(Kind::claim, "data-shop-0");
+    for (const char* name : {"data-shop-0", "wal-shop-0"}) {
+        cluster.objects[{Kind::claim, name}] = blank;
+        make_section(cluster.object(Kind::claim, name), {"metadata"})["name"] = name;
+    }
+    EXPECT_NE(reason_of(reconcile(cluster)), "InvalidSpec");
+}
+
 TEST(Mistakes, AClaimThatMayGetDataIsKeptAndNamed) {
     for (const char* difference :
          {"spec: {volumeName: restored}", "spec: {dataSource: {name: snapshot}}",

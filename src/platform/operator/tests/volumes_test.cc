@@ -48,7 +48,7 @@ TEST(Volumes, AClusterThatHasLostThemIsRecoveredIfItsSpecAsksForIt) {
 TEST(Volumes, RecordsStayWhileAnyClaimMayHaveData) {
     for (const bool labelled : {false, true}) {
         Example cluster = without_volumes("{}", "{to: latest}");
-        cluster.has_unlabelled_claim = !labelled;
+        if (!labelled) cluster.unlabelled_claims["data-shop-4"] = {};
         if (labelled) cluster.object(Kind::claim, "data-shop-4");
         cluster.step();
         EXPECT_TRUE(cluster.is_initialized());
