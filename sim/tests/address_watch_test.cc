@@ -116,7 +116,31 @@ TEST_F(AddressWatchTest, TheLockOfAnotherAgentIsDisputedUntilThisOneAnswersAtThe
     EXPECT_FALSE(disputes());
 }
 
-TEST_F(AddressWatchTest, AnAgentThatFindsPostgresRunningInheritsOnlyTheLockThatItFinds) {
+TEST_F(AddressWatchTest, TheLockOfAnAgentWithAnotherAddressStaysDisputed) {
+    state_.config.restapi.connect_address = {"10.0.0.1", 8008};
+    peers_.id = state_.agent_id = "own";
+    for (const bool elsewhere : {false, true}) {
+        auto view = std::make_shared<ClusterView>(*state_.seen.cluster);
+        Member& record = view->members[state_.config.name];
+        record.agent_id = "another";
+        record.api_url = elsewhere ? "http://10.0.0.9:8008/patroni" : "https://10.0.0.1:8008/patroni";
+        state_.seen.cluster = view;
+        EXPECT_EQ(disputes(), elsewhere);
+    }
+}
+
+TEST_F(AddressWatchTest, AnAgentThatFindsAStandbyRunningInheritsOnlyTheLockOfAStandbyCluster) {
+    peers_.id.clear();
+    PostgresState pg;
+    pg.postmaster = Postmaster::running;
+    pg.standby_configured = true;
+    watch_.see_postgres(pg);
+    EXPECT_TRUE(disputes());
+    state_.seen.config.standby_cluster.emplace();
+    EXPECT_FALSE(disputes());
+}
+
+TEST_F(AddressWatchTest, AnAgentThatFindsAPrimaryRunningInheritsOnlyTheLockThatItFinds) {
     peers_.id.clear();
     PostgresState pg;
     pg.postmaster = Postmaster::running;

@@ -16,7 +16,10 @@ constexpr Duration kAfterSilence = std::chrono::seconds(1);
 }  // namespace
 
 void AddressWatch::see_postgres(const PostgresState& pg) {
-    if (!inherits_) inherits_ = pg.postmaster != Postmaster::stopped;
+    if (found_) return;
+    found_ = pg.postmaster == Postmaster::stopped ? Found::nothing
+             : pg.standby_configured              ? Found::standby
+                                                  : Found::primary;
 }
 
 void AddressWatch::see(AgentState& state, bool lock_is_anothers) {
@@ -87,14 +90,19 @@ void AddressWatch::watch_self(AgentState& state, bool lock_is_anothers) {
     // A record by another agent is usually that of this one's predecessor, which no longer answers.
     const Member* record = seen.cluster->member(self);
     const bool by_another = record && record->agent_id != state.agent_id;
-    if (by_another) other_writer_ = record->agent_id;
+    if (by_another) {
+        other_writer_ = record->agent_id;
+        writer_is_elsewhere_ =
+            !record->api_url.contains("//" + to_string(state.config.restapi.connect_address));
+    }
     const bool is_confirmed = at_own_address_ == state.agent_id;
     const bool matters = by_another || lock_is_anothers || (!listed_ && seen.cluster->unlocked());
     if (!is_confirmed && matters && clock_.now() >= own_due_) ask_own_address(state);
     seen.unreachable = listed_.value_or(!is_confirmed);
     seen.displaced = other_writer_ && at_own_address_ == other_writer_;
-    if (!lock_is_anothers) inherits_ = false;
-    seen.lock_disputed = lock_is_anothers && !is_confirmed && !inherits_.value_or(false);
+    if (!lock_is_anothers) found_ = Found::nothing;
+    const bool inherits = found_ == Found::primary || (found_ == Found::standby && state.standby_cluster());
+    seen.lock_disputed = lock_is_anothers && !inherits && (!is_confirmed || writer_is_elsewhere_);
 }
 
 void AddressWatch::ask_own_address(const AgentState& state) {

@@ -8,8 +8,8 @@
 // many networks do not route a machine's public address back to it. It counts only until a leader is seen.
 //
 // A lock that another agent has taken in this member's name is usually a dead predecessor's, but may be the
-// original's. This agent takes it over if it answers at the address, or if it has found PostgreSQL running.
-// Otherwise it waits for that lock to expire.
+// original's. This agent takes it over if it answers at that agent's address, or if it has found the leader's
+// PostgreSQL running. Otherwise it waits for that lock to expire.
 #pragma once
 
 #include <functional>
@@ -62,7 +62,10 @@ class AddressWatch {
     std::optional<bool> listed_;                 // as unreachable, by the last leader that was seen
     std::optional<std::string> other_writer_;    // the last other agent that was seen in this member's record
     std::optional<std::string> at_own_address_;  // the agent of this member's name that has answered there
-    std::optional<bool> inherits_;               // the lock, because it has found PostgreSQL running under it
+    bool writer_is_elsewhere_ = false;           // that agent has published another address
+    // What was running when this agent started, under the lock that is still in the store.
+    enum class Found { nothing, standby, primary };
+    std::optional<Found> found_;
     Instant own_due_;
     Scope scope_;
 };

@@ -84,7 +84,7 @@ bool Lease::taken_by_another_agent() const {
     const auto view = mirror_.view();
     if (!view || !view->led_by(self_)) return false;
     const LeaseId lease = view->leader->lease;
-    return lease.value() == 0 || (lease != id_ && lease != next_ && lease != former_id_);
+    return lease.value() != 0 && lease != id_ && lease != next_ && lease != former_id_;
 }
 
 // This member makes a new cluster: its primary runs before there is a lock, for as long as the lease.

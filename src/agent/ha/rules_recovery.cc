@@ -45,12 +45,12 @@ void start_as_a_standby(const Facts& f, Decision& d) {
 
 constexpr Rule kOwnLock[] = {
     {"own-lock-is-disputed",
-     "Another agent has taken the lock in this member's name, and this one does not answer at the member's "
+     "Another agent has taken the lock in this member's name, and this one does not answer at that agent's "
      "address, so it may be a copy. It waits until that lock expires.",
      "Who counts as a member", false, [](const Facts& f) { return f.seen.lock_disputed; },
      [](const Facts& f, Decision& d) {
          say(d,
-             "Another agent has taken the lock as {}, and this one cannot reach itself at that member's "
+             "Another agent has taken the lock as {}, and this one does not answer at that agent's "
              "address. Waiting for the lock to expire.",
              f.self().text());
          wake_at(d, f.now + std::chrono::seconds(1));  // to ask the address again
