@@ -97,7 +97,7 @@ class Harm:
         self.record(self.what, self.gap, report["lost"], whole, f"{self.leader} → {new}, {self.terms} promotions{self.note}")
         if agents.is_judged():
             assert report["acknowledged"] > 50
-            assert report["duplicated"] == 0
+            assert report["duplicated"] == 0, report
             assert report["lost"] == 0, self.pg.story()
 
     def still_led(self):
@@ -256,40 +256,6 @@ def test_the_primarys_node_is_drained(pg, kube, harm):
     fault.expect_handover()
 
 
-def test_an_outage_of_the_control_plane_harms_nobody(pg, kube, harm):
-    with harm(f"API server away for {OUTAGE:.0f} s") as fault:
-        replicas = pg.dsn("replicas")
-        kube.control_plane.stop_api(etcd=True)
-        until = time.monotonic() + OUTAGE
-        while time.monotonic() < until:
-            fault.still_led()
-            time.sleep(1)
-        assert not agents.is_judged() or replicas_answer(kube, replicas)
-        kube.control_plane.start_api()
-        fault.over()
-    fault.expect(gap=3, terms=0)
-
-
-def replicas_answer(kube, dsn):
-    return subprocess.run(kube.command(["psql", "-XAtq", dsn, "-c", "select pg_is_in_recovery()"]),
-                          capture_output=True, text=True, timeout=30).stdout.strip() == "t"
-
-
-def test_a_dead_replica_does_not_defeat_the_failsafe(pg, kube, harm):
-    with harm(f"API server away for {OUTAGE:.0f} s, a replica's node off") as fault:
-        node = pg.node_of(next(name for name in pg.addresses if name != fault.leader))
-        kube.control_plane.stop_api()
-        node.kill()
-        until = time.monotonic() + OUTAGE
-        while time.monotonic() < until:
-            fault.still_led()
-            time.sleep(1)
-        kube.control_plane.start_api()
-        node.start()
-        fault.over()
-    fault.expect(gap=TTL, terms=0)
-
-
 def test_an_api_server_that_hangs_harms_nobody(pg, kube, harm):
     with harm(f"API server hangs for {OUTAGE / 2:.0f} s") as fault:
         kube.control_plane.freeze_api()
@@ -354,3 +320,40 @@ def test_a_rolling_change_takes_one_switchover_at_most(pg, harm):
         wait_for("three new pods", lambda: all(uid(pg, name) != old for name, old in before.items()), 280, hint=pg.story)
         fault.over()
     fault.expect_handover(terms=1)
+
+
+# These come last. After two outages of the API server, kube-proxy and the kubelets back off, and can miss changes for two minutes.
+
+
+def test_an_outage_of_the_control_plane_harms_nobody(pg, kube, harm):
+    with harm(f"API server away for {OUTAGE:.0f} s") as fault:
+        replicas = pg.dsn("replicas")
+        kube.control_plane.stop_api(etcd=True)
+        until = time.monotonic() + OUTAGE
+        while time.monotonic() < until:
+            fault.still_led()
+            time.sleep(1)
+        assert not agents.is_judged() or replicas_answer(kube, replicas)
+        kube.control_plane.start_api()
+        fault.over()
+    fault.expect(gap=3, terms=0)
+
+
+def replicas_answer(kube, dsn):
+    return subprocess.run(kube.command(["psql", "-XAtq", dsn, "-c", "select pg_is_in_recovery()"]),
+                          capture_output=True, text=True, timeout=30).stdout.strip() == "t"
+
+
+def test_a_dead_replica_does_not_defeat_the_failsafe(pg, kube, harm):
+    with harm(f"API server away for {OUTAGE:.0f} s, a replica's node off") as fault:
+        node = pg.node_of(next(name for name in pg.addresses if name != fault.leader))
+        kube.control_plane.stop_api()
+        node.kill()
+        until = time.monotonic() + OUTAGE
+        while time.monotonic() < until:
+            fault.still_led()
+            time.sleep(1)
+        kube.control_plane.start_api()
+        node.start()
+        fault.over()
+    fault.expect(gap=TTL, terms=0)
