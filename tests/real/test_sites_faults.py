@@ -15,6 +15,7 @@ from herdtest import processes, sites, soaks
 from herdtest.waiting import wait_for
 
 DCS = {"synchronous_mode": True, "synchronous_mode_strict": True, "pgherd": {}}
+SENDER = "select sender_host from pg_stat_wal_receiver where status = 'streaming'"
 # The rule that begins each step, and whether the old or the new leader decides by it.
 STEPS = (("site-switchover-begins", "old"), ("other-site-catches-up", "old"), ("site-switchover", "old"),
          ("site-fences-its-members", "old"), ("site-hands-over", "old"), ("promote", "new"), ("start-as-a-standby-first", "old"))
@@ -140,6 +141,9 @@ def test_the_key_is_replaced_after_a_fault_at_any_step_and_no_restored_store_bri
 
         pair.lyon.etcd.restore()
         wait_for("the latest key in the store", lambda: stored_key_step(pair.lyon) == 3 * len(keys), 90)
+        # The other member may have won the election. It still streams from the former leader for a moment.
+        paris = {member.host.address for member in pair.paris.members}
+        wait_for("a stream from paris", lambda: pair.lyon.lock_holder().sql(SENDER) in paris, 90)
         assert pair.wait_in_step() is pair.paris and pair.lyon.site()["key_fingerprint"] == keys[-1]
         assert directories == {member: os.stat(member.data_dir).st_ino for member in pair.lyon.members}
         report = writer.finish()
