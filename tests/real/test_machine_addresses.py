@@ -13,7 +13,8 @@ def move(machine, address):
 
 
 def addresses(cluster):
-    return [row["Address"] for row in json.loads(cluster.run("pgherd machine list -f json"))]
+    """By name. The list has the order in which the machines have joined."""
+    return [row["Address"] for row in sorted(json.loads(cluster.run("pgherd machine list -f json")), key=lambda row: row["Machine"])]
 
 
 def has_no_member(machine):
