@@ -198,7 +198,8 @@ def test_it_leaves_an_agent_that_hangs(tmp_path):
         herd.wait_for_voters()
         return [member for member in sorted(herd.members()) if member != herd.leader()][:2]
 
-    with cluster(members=4, tls={"required": True}) as herd, ThreadPoolExecutor() as threads:
+    # With two synchronous standbys of three, an election does not need the agent that hangs.
+    with cluster(members=4, synchronous_standbys=2, tls={"required": True}) as herd, ThreadPoolExecutor() as threads:
         # In the pause: the listener is back before the other gateways stop waiting for it.
         successor, followed = roles()
         brain = herd.brain(followed)
