@@ -1,4 +1,5 @@
 """The REST API without credentials, and a steward with the wrong ones."""
+import contextlib
 import json
 import pathlib
 import subprocess
@@ -6,6 +7,8 @@ import subprocess
 from herdtest import backed_up, paths
 from herdtest.cluster import Cluster
 from herdtest.local import kill
+from herdtest.member import PASSWORDS
+from herdtest.net import Net
 from herdtest.waiting import wait_for
 
 
@@ -40,3 +43,19 @@ def test_a_steward_that_began_with_another_password_gets_the_hashes_once_it_has_
         file.write_text(right)
         herd.configure(pgherd__users__app__connections=7)
         wait_for("the change", lambda: herd.sql("select rolconnlimit from pg_roles where rolname = 'app'") == "7", 30)
+
+
+def test_a_steward_outside_the_allowlist_gets_the_events_if_it_has_the_login():
+    with contextlib.closing(Cluster(net=Net, names="a")) as cluster:
+        member = cluster["a"]
+        config = json.loads(pathlib.Path(member.config_file).read_text())
+        config["restapi"]["allowlist"] = ["127.0.0.1", member.host.address]
+        member.write_configuration(config)
+        member.start()
+        cluster.wait_leader()
+
+        def status(password):
+            url = f"http://{member.host.address}:{member.rest_port}/events?hashes=required"
+            words = ["curl", "-s", "-m1", "-o/dev/null", "-w%{http_code}", "-Apgherd", f"-urest:{password}", url]
+            return subprocess.run(cluster.client.command(words), capture_output=True, text=True, check=False).stdout
+        assert (status(PASSWORDS["rest"]), status("wrong")) == ("200", "403")

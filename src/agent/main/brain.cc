@@ -271,11 +271,12 @@ ServerExchangeHandler Brain::rest_api() {
         const OwnRoute* own = own_route(request);
         if (own && own->answer == OwnAnswer::events) {
             const bool sees_hashes = agent::may_see_hashes(agent_->state(), request);
-            if (!sees_hashes && request.parameter("hashes") == "required")
+            const bool is_own = agent::is_own_program(agent_->state(), request);
+            // A steward outside the allowlist has the right login, so it would gain nothing by trying again.
+            if (!sees_hashes && !is_own && request.parameter("hashes") == "required")
                 return serve_values(std::move(exchange), kRefuseHashes, HttpServerOptions().max_body);
             EventStream& stream = sees_hashes ? event_stream_ : public_event_stream_;
-            return stream.serve(std::move(exchange), {.headers = {extra.begin(), extra.end()}},
-                                agent::is_own_program(agent_->state(), request));
+            return stream.serve(std::move(exchange), {.headers = {extra.begin(), extra.end()}}, is_own);
         }
         if (own && own->answer == OwnAnswer::heartbeat)
             return heartbeat_.serve(std::move(exchange), {}, agent::is_own_program(agent_->state(), request));

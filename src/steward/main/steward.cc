@@ -72,8 +72,7 @@ class Steward {
                 log_.warning(
                     "agent",
                     fmt::format(
-                        "cannot read events at {}; the agent is not running, refuses the login in `ctl`, or "
-                        "lacks this connection's address in restapi.allowlist",
+                        "cannot read events at {}; the agent is not running, or refuses the login in `ctl`",
                         settings_.agent.restapi.url()));
         });
         run_to_the_end(loop_);
