@@ -46,7 +46,6 @@
 #include "lib/http/server.h"
 #include "lib/version/version.h"
 #include "postgres/guard/client.h"
-#include "postgres/guard/watchdog.h"
 #include "postgres/server/local_postgres.h"
 
 namespace pgherd::app {
@@ -296,10 +295,8 @@ void Brain::show_status() {
 void Brain::check_watchdog_at(Instant when) {
     watchdog_timer_ = loop_.clock().call_at(when, [this] {
         if (!agent_ || !watchdog_) return;
-        const Duration remaining = agent_->time_as_primary();
-        agent_->warn_of_watchdog(
-            watchdog_trouble(config_.watchdog, *watchdog_, remaining),
-            watchdog_->required && !guard::inspect_watchdog(watchdog_->device, remaining, watchdog_->open));
+        const WatchdogFinding found = check_watchdog(config_.watchdog, *watchdog_, agent_->time_as_primary());
+        agent_->warn_of_watchdog(found.text, found.cannot_lead);
         if (config_.watchdog.mode != WatchdogConfig::Mode::off || watchdog_->required)
             check_watchdog_at(loop_.clock().now() + kWatchdogAgain);
     });

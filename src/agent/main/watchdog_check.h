@@ -9,9 +9,13 @@
 
 namespace pgherd::app {
 
-// Empty if nothing is known to be wrong with the watchdog. `remaining`: how long a renewed
-// lease lets a primary run.
-std::string watchdog_trouble(const WatchdogConfig& config, const guard::WatchdogStatus& status,
-                             Duration remaining);
+struct WatchdogFinding {
+    std::string text;          // empty if nothing is known to be wrong
+    bool cannot_lead = false;  // the guard requires a device that it would fail to use
+};
+
+// `remaining`: how long a renewed lease lets a primary run.
+WatchdogFinding check_watchdog(const WatchdogConfig& config, const guard::WatchdogStatus& status,
+                               Duration remaining);
 
 }  // namespace pgherd::app
