@@ -1,6 +1,7 @@
 """The operator, its definitions and its chart against an API server and a controller manager, without nodes.
 
-No pod ever starts here, so these tests end where a member would have to work. The operator has only the rights of its chart."""
+No pod ever starts here, so these tests end where a member would have to work. The operator has only the rights of its chart.
+They are in one file, because they share a control plane that takes long to start."""
 import base64
 import itertools
 import json

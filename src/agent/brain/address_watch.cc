@@ -46,7 +46,8 @@ void AddressWatch::watch_others(AgentState& state) {
             continue;
         }
         const bool lasts = clock_.now() - *watched.silent_since >= state.seen.config.ttl;
-        // An agent that outlasts its lease is running, so it is the address that has failed.
+        // The record of a dead agent would have expired by now. So the address has failed, and silence after
+        // the agent's next start is no sign of a copy.
         if (lasts && watched.has_answered) watched.answered_at.clear();
         if (watched.joined && !watched.has_answered)
             reaches[name] =

@@ -62,7 +62,7 @@ class AddressWatch {
     std::optional<bool> listed_;                 // as unreachable, by the last leader that was seen
     std::optional<std::string> other_writer_;    // the last other agent that was seen in this member's record
     std::optional<std::string> at_own_address_;  // the agent of this member's name that has answered there
-    bool writer_is_elsewhere_ = false;           // that agent has published another address
+    bool writer_is_elsewhere_ = false;           // `other_writer_` has published another address
     // What was running when this agent started, under the lock that is still in the store.
     enum class Found { nothing, standby, primary };
     std::optional<Found> found_;

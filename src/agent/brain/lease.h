@@ -73,7 +73,8 @@ class Lease {
     Instant next_due() const;
     // The leader record names this member and hangs on its lease.
     bool holds() const;
-    // It names this member, but hangs on a lease that this agent has not had.
+    // The leader record names this member, but hangs on a lease that this agent has not had. A record without
+    // a lease belongs to no agent.
     bool taken_by_another_agent() const;
     // How long this member may run a primary because of the lock. The epoch: not at all.
     Instant valid_until() const { return holds() && mirror_.watched() >= taken_ ? armed_until_ : Instant{}; }

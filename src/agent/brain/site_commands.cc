@@ -182,8 +182,7 @@ void Sites::replace_key(Commands::Answer answer) {
     const auto refuse_for = [&](const std::string& member) {
         refuse(member +
                " runs an earlier release, has no password of its own in restapi.authentication, or cannot "
-               "decrypt the "
-               "link");
+               "decrypt the link");
     };
     for (const auto& [name, member] : state_.seen.cluster->members)
         if (!member.site_key_step) return refuse_for(name.text());

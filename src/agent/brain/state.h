@@ -47,8 +47,8 @@ struct AgentState {
     std::vector<std::string> uncopied_slots;    // permanent logical ones that a promotion here would lose
     std::map<std::string, Lsn> failsafe_slots;  // as the leader has last told them without the store
     Troubles troubles;                          // of the agent itself
-    bool lacks_watchdog = false;                // although its guard requires one
-    Troubles warnings;                          // the same, if its configuration tolerates them
+    Troubles warnings;                          // troubles that the agent's configuration tolerates
+    bool lacks_watchdog = false;                // the guard requires a watchdog that is not usable
     std::map<std::string, std::uint64_t> rule_counts;  // how often each rule decided
     std::map<std::string, Duration> operation_took;    // the last successful one of each kind
     std::map<std::string, Histogram> takeovers;        // by this member, each of their phases

@@ -13,7 +13,8 @@ JsonObject take_hashes(JsonObject& config);
 // as it did gets its hashes from `before`.
 void keep_hidden_hashes(const JsonObject& before, JsonObject& wanted);
 
-// After that: the key of a text that was edited around a hidden hash, and so has lost it. Empty: none.
+// keep_hidden_hashes() cannot restore a hash in a text that was edited. Gives the key of the first such text,
+// or an empty string.
 std::string key_with_lost_hash(const JsonObject& before, const JsonObject& wanted);
 
 }  // namespace pgherd

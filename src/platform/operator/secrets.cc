@@ -223,7 +223,7 @@ Status plan_cluster_secret(const Observed& observed, const SecretKey& superuser,
     const std::string name = observed.name + "-passwords";
     const JsonObject& secret = observed.find(Kind::secret, name);
     const auto is_there = [&](const char* key) { return !secret_value(secret, key).empty(); };
-    // A Secret that was in use stays so after a user has emptied it, to have its keys replaced.
+    // A user empties the Secret to replace its keys. The operator's annotation then shows whose it is.
     const bool was_in_use = !kubernetes::annotation_of(secret, kUsesTlsSecret).empty();
     PGHERD_CHECK(check_owner(observed, secret,
                              was_in_use || std::ranges::any_of(kClusterPasswords, is_there) ||
