@@ -80,10 +80,12 @@ def _apt_for(release):
     archives = [*_run("apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: Debian", "Identifier: Packages").split(), _MIRROR]
     with tempfile.TemporaryDirectory(prefix="pgherd-apt-") as work:
         os.makedirs(f"{work}/lists/partial")
-        pathlib.Path(work, "sources.list").write_text(f"deb [signed-by={_KEYS} target=Packages] {archives[0]} {release} main\n")
+        suites = [release, "unstable"] if release == "experimental" else [release]  # It has no libraries of its own.
+        lines = (f"deb [signed-by={_KEYS} target=Packages] {archives[0]} {suite} main\n" for suite in suites)
+        pathlib.Path(work, "sources.list").write_text("".join(lines))
         settings = {"Dir::Etc::SourceList": f"{work}/sources.list", "Dir::Etc::SourceParts": "-", "Dir::State::Lists": f"{work}/lists",
                     "Dir::State::Status": os.devnull, "Dir::Cache": work, "Dir::Cache::pkgcache": "pkgcache.bin",
-                    "Acquire::GzipIndexes": "false"}
+                    "Acquire::GzipIndexes": "false", "APT::Default-Release": release}
         options = [word for name, value in settings.items() for word in ("-o", f"{name}={value}")]
         _run("apt-get", "-qq", "--error-on=any", *_AS_ROOT, *options, "update")
         yield options

@@ -38,6 +38,7 @@ TABLE = {
     "etcd": Program("3.4", "3.5", "etcd-server", "/usr/bin/etcd"),
 }
 CONDA_POSTGRES = {"14": "14.23", "16": "16.14", "17": "17.10", "18": "18.6"}
+EXPERIMENTAL_POSTGRES = "19"  # Only Debian experimental has it, as a release candidate.
 DEBIAN = {"oldest": "bookworm", "newest": "forky"}
 # Upgrades begin with this release of Debian's. Its security updates make tables that the releases of CONDA_POSTGRES do not know.
 UPGRADABLE = "15.18"
@@ -45,7 +46,7 @@ OLDEST_SOURCE = "12.3"  # of an import
 WITHOUT_LZ4_AND_LDAP = 16  # conda-forge's build of this major version supports neither
 
 ENDS = ("oldest", "newest")
-POSTGRES_MAJORS = tuple(sorted([TABLE["postgres"].oldest, *CONDA_POSTGRES]))
+POSTGRES_MAJORS = tuple(sorted([TABLE["postgres"].oldest, *CONDA_POSTGRES, EXPERIMENTAL_POSTGRES]))
 _CLONE_NEWNS = 0x20000
 _mounted = {}  # the version of each program that is not the machine's own now
 
@@ -93,7 +94,8 @@ def postgres_bin(wanted):
     place = f"{TABLE['postgres'].path}/{major}/bin"
     if major == installed("postgres"):
         return place
-    return _of_debian("postgres/oldest", DEBIAN["oldest"], {f"postgresql{part}-{major}": f"{place}/*" for part in ("", "-client")}) + place
+    kind, release = (major, "experimental") if major == EXPERIMENTAL_POSTGRES else ("oldest", DEBIAN["oldest"])
+    return _of_debian(f"postgres/{kind}", release, {f"postgresql{part}-{major}": f"{place}/*" for part in ("", "-client")}) + place
 
 
 def oldest_source_bin():

@@ -17,7 +17,7 @@ constexpr std::string_view kLibpqOptions =
     "client_encoding options application_name fallback_application_name keepalives keepalives_idle "
     "keepalives_interval keepalives_count tcp_user_timeout replication target_session_attrs "
     "load_balance_hosts min_protocol_version max_protocol_version scram_client_key scram_server_key "
-    "oauth_issuer oauth_client_id oauth_client_secret oauth_scope";
+    "oauth_issuer oauth_client_id oauth_client_secret oauth_scope oauth_ca_file servicefile";
 
 std::vector<std::string_view> names_in(std::string_view text) {
     std::vector<std::string_view> names;

@@ -51,7 +51,7 @@ class KnownKeys {
     std::vector<KnownSection> sections_;
 };
 
-// Whether libpq has a connection option of this name, in PostgreSQL 14 to 18.
+// Whether libpq has a connection option of this name, in PostgreSQL 14 to 19.
 bool is_libpq_option(std::string_view name);
 // Whether the dynamic configuration supplies this key of `postgresql` to members whose files lack it.
 bool is_inherited_postgres_key(std::string_view key);

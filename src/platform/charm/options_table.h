@@ -34,7 +34,7 @@ inline constexpr Option kOptions[] = {
     {"profile_limit_memory", kNumber, "", "128..9999999", "-", false,
      "Amount of memory that the profile is based on, in megabytes."},
 
-    {"postgres", kNumber, "", "14..18", "-", false,
+    {"postgres", kNumber, "", "14..19", "-", false,
      "The PostgreSQL major version; by default the newest in the image. Changing it does not upgrade the "
      "cluster: run the upgrade action."},
     {"gateway_enable", kFlag, "false", "", "-", false,

@@ -13,7 +13,7 @@ struct Need {
     int major;
     std::string_view pgbackrest;
 };
-constexpr std::array kNeeds{Need{18, "2.55"}, Need{17, "2.53.1"}, Need{16, "2.46"}};
+constexpr std::array kNeeds{Need{19, "2.59"}, Need{18, "2.55"}, Need{17, "2.53.1"}, Need{16, "2.46"}};
 constexpr std::string_view kOldest = "2.45";
 constexpr std::string_view kFirstToRefuseInvalidPages = "2.60";
 

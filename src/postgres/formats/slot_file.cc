@@ -19,7 +19,7 @@ constexpr std::size_t kRestartAt = 96;
 constexpr std::size_t kInvalidatedAt = 104;  // a position before PostgreSQL 16, a reason since; 0 = it is not
 constexpr std::size_t kConfirmedAt = 112;
 constexpr std::size_t kSyncedAt = 193;      // padding before PostgreSQL 17
-constexpr std::uint32_t kNewestLayout = 5;  // of PostgreSQL 17 and 18
+constexpr std::uint32_t kNewestLayout = 5;  // of PostgreSQL 17 to 19
 
 template <class Number>
 Number slot_field(std::string_view bytes, std::size_t offset) {

@@ -1,4 +1,4 @@
-// The layout of WAL pages and records in PostgreSQL 14 to 18: access/xlog_internal.h, access/xlogrecord.h,
+// The layout of WAL pages and records in PostgreSQL 14 to 19: access/xlog_internal.h, access/xlogrecord.h,
 // access/xact.h, catalog/pg_control.h and commands/tablespace.h.
 #pragma once
 
@@ -9,9 +9,11 @@
 namespace pgherd::postgres {
 
 namespace wal_page {
-inline constexpr std::size_t kFlags = 2, kAddress = 8, kRemaining = 16, kSegmentSize = 32, kPageSize = 36;
+inline constexpr std::size_t kMagic = 0, kFlags = 2, kAddress = 8, kRemaining = 16, kSegmentSize = 32,
+                             kPageSize = 36;
 inline constexpr std::size_t kHeader = 24, kLongHeader = 40;
-inline constexpr std::uint16_t kContinues = 1, kIsLong = 2, kAbortsRecord = 8;
+inline constexpr std::uint16_t kContinues = 1, kIsLong = 2;
+inline constexpr std::uint16_t kMagicOf18 = 0xD118;
 }  // namespace wal_page
 namespace wal_record {
 inline constexpr std::size_t kPrevious = 8, kInfo = 16, kManager = 17, kCrc = 20, kHeader = 24;
@@ -27,6 +29,12 @@ Number number_at(std::span<const char> bytes, std::size_t at) {
     Number number{};
     std::memcpy(&number, bytes.data() + at, sizeof number);
     return number;
+}
+
+// Whether the page begins anew in place of the rest of a record. PostgreSQL 19 has renumbered that flag.
+inline bool aborts_record(std::span<const char> page) {
+    const int flag = number_at<std::uint16_t>(page, wal_page::kMagic) > wal_page::kMagicOf18 ? 4 : 8;
+    return (number_at<std::uint16_t>(page, wal_page::kFlags) & flag) != 0;
 }
 
 inline std::size_t aligned(std::size_t size) {

@@ -77,8 +77,7 @@ std::optional<WalReader::Record> WalReader::next() {
         }
         if (at % kPageSize == 0) {
             // A crash has left the record unfinished, and the recovery has gone on behind it.
-            if ((number_at<std::uint16_t>(page, wal_page::kFlags) & wal_page::kAbortsRecord) != 0)
-                record = {};
+            if (aborts_record(page)) record = {};
             if (record.read > 0 && !record.goes_on_in(page)) return std::nullopt;
             at += header_size(at);
         }

@@ -28,7 +28,7 @@ namespace pgherd::postgres {
 namespace {
 
 constexpr int kOldest = 14;
-constexpr int kNewest = 18;
+constexpr int kNewest = 19;
 constexpr std::array<const char*, 5> kPrograms{"postgres", "initdb", "pg_controldata", "pg_basebackup",
                                                "pg_rewind"};
 constexpr const char* kDebianRoot = "/usr/lib/postgresql";

@@ -1,4 +1,4 @@
-// Finds PostgreSQL's programs and their version (14 to 18).
+// Finds PostgreSQL's programs and their version (14 to 19).
 #pragma once
 
 #include <filesystem>

@@ -80,7 +80,8 @@ RenderInput Configuration::render_input() const {
                       .settings = settings_.in_effect(),
                       .synchronous_standby_names = standby_names_,
                       .socket_dir = settings_.socket_dir(),
-                      .user = host_.identity().user};
+                      .user = host_.identity().user,
+                      .major = data_version(host_.data_dir()).value_or(std::nullopt).value_or(0)};
     if (spec_) {
         input.standby = spec_->standby;
         input.upstream = spec_->upstream;

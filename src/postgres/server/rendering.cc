@@ -74,14 +74,20 @@ bool contains(const List& list, std::string_view name) {
     return std::ranges::find(list, name) != std::end(list);
 }
 
-std::string value_of(const Controlled& rule, const std::map<std::string, std::string>& dynamic) {
+// PostgreSQL 19 needs twice the value for as many locks, and has doubled its default.
+std::string initial_value(const Controlled& rule, int major) {
+    return std::string(rule.name == "max_locks_per_transaction" && major >= 19 ? "128" : rule.initial);
+}
+
+std::string value_of(const Controlled& rule, const RenderInput& input) {
+    const auto& dynamic = input.settings.parameters;
     const auto found = dynamic.find(std::string(rule.name));
-    std::string value = found == dynamic.end() ? std::string(rule.initial) : found->second;
+    std::string value = found == dynamic.end() ? initial_value(rule, input.major) : found->second;
     if (rule.name == "wal_level" && value != "replica" && value != "logical") return "replica";
     if (rule.name == "hot_standby") return "on";
     if (rule.minimum < 0) return value;
     const auto number = parse_int(value);
-    if (!number) return std::string(rule.initial);
+    if (!number) return initial_value(rule, input.major);
     return std::to_string(std::max(*number, rule.minimum));
 }
 
@@ -182,8 +188,7 @@ std::string command_word(std::string_view text) {
 
 Parameters wanted_command_line(const RenderInput& input) {
     Parameters result;
-    for (const auto& rule : kControlled)
-        result[std::string(rule.name)] = value_of(rule, input.settings.parameters);
+    for (const auto& rule : kControlled) result[std::string(rule.name)] = value_of(rule, input);
     result["listen_addresses"] = join(input.agent.postgres.listen_hosts, ",");
     result["port"] = std::to_string(input.agent.postgres.port);
     result["cluster_name"] = input.agent.scope;

@@ -49,6 +49,7 @@ struct RenderInput {
     std::string synchronous_standby_names;
     std::string socket_dir;  // unix_socket_directories
     std::string user;        // of the operating system, that PostgreSQL runs as
+    int major = 0;           // of the data directory; 0 = unknown
     bool standby = false;
     Upstream upstream;                   // of a standby
     std::optional<ControlData> control;  // a standby's limits are not set below these

@@ -95,6 +95,11 @@ Async<void> Upgrade::check_settings(const upgrade::Job& job) {
                                         in_own_file ? "the cluster's configuration" : found->second.place));
     }
     if (!sentences.empty()) co_return fail(join(sentences, " "));
+    if (job.former.major() < 19 && job.target.major() >= 19 &&
+        settings_.in_effect().parameters.contains("max_locks_per_transaction"))
+        job.remark(
+            "Warning: PostgreSQL 19 holds half as many locks for the same max_locks_per_transaction. Double "
+            "that parameter.");
     co_return Status{};
 }
 

@@ -19,6 +19,7 @@ constexpr std::array kRenamed{
     Renamed{.since = 15, .former = "stats_temp_directory", .present = ""},
     Renamed{.since = 16, .former = "force_parallel_mode", .present = "debug_parallel_query"},
     Renamed{.since = 18, .former = "ssl_ecdh_curve", .present = "ssl_groups"},
+    Renamed{.since = 19, .former = "escape_string_warning", .present = ""},
 };
 
 // These reach outside of the server, or make it wait for others.
@@ -37,6 +38,7 @@ constexpr std::array<std::string_view, 13> kOutward{"data_directory",
                                                     "stats_temp_directory"};
 
 constexpr int kFirstWithWorkerSlots = 18;
+constexpr int kFirstWithHalfTheLocks = 19;  // for the same max_locks_per_transaction
 constexpr std::uint64_t kDefaultLocksPerProcess = 64;
 constexpr std::uint64_t kDefaultWorkerSlots = 16;
 constexpr std::uint64_t kMostWorkerSlots = 20'000;
@@ -98,6 +100,7 @@ Settings with_room_for_locks(Settings settings, int major, std::uint64_t locks) 
     const auto found = settings.find("max_locks_per_transaction");
     const std::uint64_t each =
         parse_uint(found == settings.end() ? "" : found->second).value_or(kDefaultLocksPerProcess);
+    if (major >= kFirstWithHalfTheLocks) locks *= 2;
     const std::uint64_t slots = kDefaultWorkerSlots + (locks / std::max<std::uint64_t>(each, 1));
     settings[major >= kFirstWithWorkerSlots ? "autovacuum_worker_slots" : "autovacuum_max_workers"] =
         std::to_string(std::min(slots, kMostWorkerSlots));

@@ -185,7 +185,9 @@ class Checker {
         const auto wanted = std::ssize(record_.databases);
         if (server_.at(0, "standby") == "t")
             refuse("the source is a standby", "Name its primary, or import offline.");
-        if (server_.at(0, "wal_level") != "logical")
+        // Since PostgreSQL 19, the first logical slot raises the level from replica.
+        const bool rises = number("major") >= 19 && server_.at(0, "wal_level") == "replica";
+        if (server_.at(0, "wal_level") != "logical" && !rises)
             refuse(fmt::format("the source has wal_level = {}", server_.at(0, "wal_level")),
                    "Set it to logical (on Amazon RDS, rds.logical_replication = 1) and restart the source, "
                    "or import offline.");

@@ -82,6 +82,11 @@ TEST_P(Versions, WalReaderFindsTheRecordsThatWaldumpFinds) {
     EXPECT_EQ(summarize(segment()), expected);
 }
 
+TEST_P(Versions, APageThatAbortsARecordIsToldFromAnOrdinaryOne) {
+    EXPECT_TRUE(aborts_record(fixture("wal-aborting")));
+    EXPECT_FALSE(aborts_record(fixture("wal")));
+}
+
 TEST_P(Versions, ConfinementEmptiesTheTablespacePathAndKeepsChecksumsValid) {
     std::string wal = segment();
     const std::size_t path = wal.find("/tmp/fixture.");
@@ -102,7 +107,7 @@ TEST_P(Versions, RelayFiltersTheFileListingOfPgRewind) {
     EXPECT_TRUE(query.contains(unwanted.last));
 }
 
-INSTANTIATE_TEST_SUITE_P(Postgres, Versions, ::testing::Range(14, 19), ::testing::PrintToStringParamName());
+INSTANTIATE_TEST_SUITE_P(Postgres, Versions, ::testing::Range(14, 20), ::testing::PrintToStringParamName());
 
 class VersionsWithSlotSync : public Versions {};
 
@@ -111,7 +116,7 @@ TEST_P(VersionsWithSlotSync, ClearingTheSyncedFlagRestoresTheOriginalSlot) {
     EXPECT_EQ(parse_slot_file(fixture("slot-synced")).value().unsynced, fixture("slot"));
 }
 
-INSTANTIATE_TEST_SUITE_P(Postgres, VersionsWithSlotSync, ::testing::Range(17, 19),
+INSTANTIATE_TEST_SUITE_P(Postgres, VersionsWithSlotSync, ::testing::Range(17, 20),
                          ::testing::PrintToStringParamName());
 
 TEST(RewindRelay, PassesOtherMessagesUnchanged) {

@@ -34,7 +34,7 @@ echo 'libx.so: no version information available (required by y) for now' >&2
 
 TEST(Binaries, OfAnUnsupportedVersionAreRefused) {
     EXPECT_EQ(version_of_programs("#!/bin/sh\necho 'pg_controldata (PostgreSQL) 13.1'\n"),
-              "PostgreSQL 14 to 18 is supported, but this is 13");
+              "PostgreSQL 14 to 19 is supported, but this is 13");
 }
 
 TEST(Binaries, ThatCannotRunAreRefusedWithTheCause) {

@@ -6,6 +6,7 @@
 #   slot-synced       the same slot on a standby, as pg_sync_replication_slots() wrote it (17 and later)
 #   slot-invalidated  the same slot after its WAL was removed
 #   wal, wal.txt      the start of a 1 MB segment with a CREATE TABLESPACE, and pg_waldump's count of its records
+#   wal-aborting      the header of a page that takes the place of the lost rest of a record
 #   listing.txt       the query with which pg_rewind lists the files of its source
 set -euo pipefail
 PATH=$1:$PATH
@@ -54,4 +55,12 @@ sql -c "ALTER SYSTEM SET max_slot_wal_keep_size = 0" -c "ALTER SYSTEM SET wal_ke
 for _ in 1 2 3; do sql -c "SELECT txid_current(), pg_switch_wal()" -c CHECKPOINT > /dev/null; done
 sql -c "SELECT 1 / count(*) FROM pg_replication_slots WHERE slot_name = 's' AND wal_status = 'lost'" > /dev/null
 cp primary/pg_replslot/s/state "$out/slot-invalidated"
+
+# A record that spans two segments loses its second one.
+sql -c "SELECT pg_switch_wal()" -c CHECKPOINT -c "SELECT pg_logical_emit_message(true, 'a', repeat('a', 1100000))" > /dev/null
+file=$(sql -c "SELECT pg_walfile_name(pg_current_wal_insert_lsn())")
+pg_ctl -s -D primary -m immediate stop
+rm "primary/pg_wal/$file"
+pg_ctl -s -D primary -l primary.log start
+head -c 40 "primary/pg_wal/$file" > "$out/wal-aborting"
 chmod 644 "$out"/*
