@@ -67,6 +67,14 @@ class Juju:
         del state["relations"][key]
         self._write("state.json", state)
 
+    @contextlib.contextmanager
+    def suspended(self, key):
+        """As `juju suspend-relation` and `resume-relation`: the relation is gone meanwhile, and returns with its data."""
+        relation = self.state["relations"][key]
+        self.unrelate(key)
+        yield
+        self.change(relations={**self.state["relations"], key: relation})
+
     def put_secret(self, name, content, granted=True):
         """A person or another application makes a secret, or changes it. Gives its address."""
         secret = {"label": name, "owner": "other", "content": content, "access": [self.app] if granted else []}
@@ -75,7 +83,7 @@ class Juju:
 
     def _environment(self, unit, **more):
         return {"JUJU_DOUBLE": self.folder, "JUJU_CONTEXT_ID": f"{unit}-x", "JUJU_UNIT_NAME": unit, "JUJU_MODEL_NAME": self.model,
-                "JUJU_MODEL_UUID": MODEL, "JUJU_CHARM_DIR": self.folder,
+                "JUJU_MODEL_UUID": MODEL, "JUJU_CHARM_DIR": self.folder, "JUJU_VERSION": "4.0.13",
                 "PATH": self._path("tools") + ":/usr/bin:/bin", **({"PGHERD_NOW": self.now.isoformat()} if self.now else {}), **more}
 
     def hook(self, unit, name, **more):

@@ -75,7 +75,10 @@ def test_secrets_go_with_their_relation_and_one_that_returns_without_them_gets_n
     charm.hook("pgherd/0", "database-relation-changed", JUJU_RELATION_ID="database:31")
     charm.until("a login", works)
     address, relations = charm.juju.data("database:31")["secret-user"], charm.juju.state["relations"]
-    charm.hook("pgherd/0", "secret-remove", JUJU_SECRET_ID=address, JUJU_SECRET_REVISION="1")
+    for version, revision in (("3.6.9", "2"), ("3.6.11", "1")):
+        charm.hook("pgherd/0", "secret-remove", JUJU_SECRET_ID=address, JUJU_SECRET_LABEL=labels()[0], JUJU_SECRET_REVISION=revision,
+                   JUJU_VERSION=version)
+    charm.hook("pgherd/0", "secret-remove", JUJU_SECRET_ID="secret:removed", JUJU_SECRET_REVISION="1")
     assert charm.juju.secret(address)["removed_revisions"] == ["1"]
 
     others = len(charm.juju.state["secrets"]) - len(labels())

@@ -1,10 +1,13 @@
 #include "platform/charm_hooks/dispatch.h"
 
+#include <algorithm>
+#include <array>
 #include <cstdio>
 
 #include <fmt/format.h>
 
 #include "lib/base/environment.h"
+#include "lib/base/text.h"
 #include "lib/eventloop/loop.h"
 #include "platform/charm/delivery.h"
 #include "platform/charm/gateway.h"
@@ -29,17 +32,25 @@ Status set_gateway_ports(HookTools& tools) {
     return {};
 }
 
+// Removes a revision that nobody uses any more. Before 3.6.11, Juju removes revisions 10 to 19 together with
+// revision 1. It also names revisions of removed secrets, without a label, and then fails the hook.
+Status remove_revision(HookWorld& world, HookTools& tools) {
+    const std::string revision = world.variable("JUJU_SECRET_REVISION");
+    std::array<int, 3> juju{};
+    const auto parts = split(world.variable("JUJU_VERSION"), '.');
+    for (std::size_t at = 0; at < std::min(parts.size(), juju.size()); ++at)
+        juju.at(at) = int(parse_int(parts[at]).value_or(0));
+    if (revision.empty() || world.variable("JUJU_SECRET_LABEL").empty() || juju < std::array{3, 6, 11})
+        return {};
+    PGHERD_CHECK(tools.run({"secret-remove", world.variable("JUJU_SECRET_ID"), "--revision", revision}));
+    return {};
+}
+
 // Every new pod gets the hook `start`, and Juju repeats it until it has ended well. So the frequent hooks
 // need no call for the ports.
 Status run_event(HookWorld& world, HookTools& tools) {
     const std::string hook = world.variable("JUJU_HOOK_NAME");
-    // Nobody uses this revision any more.
-    if (const std::string revision = world.variable("JUJU_SECRET_REVISION"); hook == "secret-remove") {
-        if (!revision.empty())
-            PGHERD_CHECK(
-                tools.run({"secret-remove", world.variable("JUJU_SECRET_ID"), "--revision", revision}));
-        return {};
-    }
+    if (hook == "secret-remove") return remove_revision(world, tools);
     if (hook == "start" || hook == "config-changed") PGHERD_CHECK(set_gateway_ports(tools));
     if (hook == "start")
         for (const char* port : {"5432/tcp", "8008/tcp"}) PGHERD_CHECK(tools.run({"open-port", port}));
