@@ -4,6 +4,7 @@ import functools
 import os
 import re
 
+import pytest
 from alone import Together
 
 from herdtest import paths
@@ -32,6 +33,17 @@ class Models:
         for charm, key in self.keys.items():
             charm.juju.unrelate(key)
         self.keys = {}
+
+    @contextlib.contextmanager
+    def suspended(self):
+        keys, self.keys = self.keys, {}
+        with self.paris.juju.suspended(keys[self.paris]), self.lyon.juju.suspended(keys[self.lyon]):
+            for charm, key in keys.items():
+                charm.everywhere(f"{key.split(':')[0]}-relation-broken", JUJU_RELATION_ID=key)
+            yield
+        self.keys = keys
+        for charm in keys:
+            self._hook(charm, "joined")
 
     def _hook(self, charm, event):
         key = self.keys[charm]
@@ -75,6 +87,10 @@ def assert_keeps_the_other_sites_password(models):
     assert models.lyon.psql(f"postgresql://monitoring:{password}@x/postgres", "select 1").stdout.strip() == "1"
 
 
+def link_of(charm):
+    return charm.juju.data("database-peers:0")["replication-link"]
+
+
 def serve(charm, key, database):
     charm.juju.relate(key, database, {"database": database})
     charm.hook(UNIT, "database-relation-changed", JUJU_RELATION_ID=key)
@@ -113,7 +129,8 @@ def assert_warns_until_the_role_is_not_shared(models):
     models.until("the end of that warning", lambda: not re.search("relation_id_5|wiki", accounts()))
 
 
-def test_two_applications_replicate_switch_over_and_survive_a_forced_removal():
+@pytest.fixture
+def models():
     with contextlib.ExitStack() as stack:
         paris, lyon = (stack.enter_context(contextlib.closing(Together(1, net=functools.partial(Net, subnet="10.78.0", first=first))))
                        for first in (0, 10))
@@ -121,44 +138,71 @@ def test_two_applications_replicate_switch_over_and_survive_a_forced_removal():
         for number, charm in enumerate((paris, lyon)):
             charm.juju.model = ("paris", "lyon")[number]
             charm.until("an active unit", charm.is_active, 120)
-        models = Models(paris, lyon)
+        yield Models(paris, lyon)
+
+
+def test_a_suspended_relation_resumes_replication_unless_the_replica_was_promoted(models):
+    paris, lyon = models.paris, models.lyon
+    models.relate(7)
+    assert paris.juju.action(UNIT, "create-replication")[1] is None
+    models.wait_roles(paris, lyon)
+    models.until("the link", lambda: link_of(lyon) == link_of(paris))
+    first = link_of(paris)
+    with models.suspended():
+        models.until("the end of the link", lambda: "paris" not in ctl(paris, "site", "status").stdout)
         ask(paris, "create table t as select 1 as n")
-        assert "where the offer was created" in paris.juju.action(UNIT, "create-replication")[1]
-        shop = serve(paris, "database:4", "shop")
+    models.until("the new link", lambda: link_of(lyon) == link_of(paris) != first)
+    models.wait_roles(paris, lyon)
+    models.until("the row", lambda: ask(lyon, "table t") == "1")
 
-        models.relate(7)
-        assert paris.juju.action(UNIT, "create-replication")[1] is None
-        models.wait_roles(paris, lyon)
-        assert ask(lyon, "table t") == "1"
-        assert "already a replication" in paris.juju.action(UNIT, "create-replication")[1]
-        assert "already the primary" in paris.juju.action(UNIT, "promote-to-primary", scope="cluster")[1]
-        for new, old in ((lyon, paris), (paris, lyon)):
-            assert new.juju.action(UNIT, "promote-to-primary", scope="cluster")[1] is None
-            ask(new, "insert into t values (2)")
-            models.wait_roles(new, old)
-            if new is lyon:
-                assert_keeps_the_other_sites_password(models)
-                lock_out(lyon, "relation_id_4")
-                models.until("the lock", lambda: is_locked_out(lyon, shop))
-        serve(paris, "database:5", "wiki")  # Paris has applied its accounts by then
-        assert is_locked_out(paris, shop)
-        assert_warns_until_the_role_is_not_shared(models)
-        models.until("the rows", lambda: ask(lyon, "select sum(n) from t") == "5")
-
-        models.remove_by_force()
-        models.relate(8)
-        assert paris.juju.action(UNIT, "create-replication")[1] is None
-        ask(paris, "insert into t values (3)")
-        models.until("the new link", lambda: "promoted-cluster-counter" in paris.juju.data("replication-offer:8")
-                     and lyon.juju.data("database-peers:0")["replication-link"] == paris.juju.data("database-peers:0")["replication-link"])
-        models.wait_roles(paris, lyon)
-        models.until("the rows", lambda: ask(lyon, "select sum(n) from t") == "8")
-
-        models.remove_by_force()
-        paris.containers[UNIT].end()
-        lyon.everywhere("update-status")
-        assert lyon.statuses() == [("blocked", "Standalone read-only cluster")]
-        lyon.until("a refusal", lambda: "force=true" in (lyon.juju.action(UNIT, "promote-to-primary", scope="cluster")[1] or ""))
+    with models.suspended():
         assert lyon.juju.action(UNIT, "promote-to-primary", scope="cluster", force=True)[1] is None
         lyon.until("an active unit", lyon.is_active)
-        assert ask(lyon, "insert into t values (4) returning n").startswith("4")
+        ask(lyon, "update t set n = 2")
+    models.until("a new offer", lambda: link_of(lyon) != link_of(paris) and "secret-id" in str(paris.juju.data("replication-offer:7")))
+    lyon.everywhere("update-status")
+    assert "was the primary while" in lyon.juju.status(UNIT)[1]
+    assert ask(lyon, "table t") == "2"
+
+
+def test_two_applications_replicate_switch_over_and_survive_a_forced_removal(models):
+    paris, lyon = models.paris, models.lyon
+    ask(paris, "create table t as select 1 as n")
+    assert "where the offer was created" in paris.juju.action(UNIT, "create-replication")[1]
+    shop = serve(paris, "database:4", "shop")
+
+    models.relate(7)
+    assert paris.juju.action(UNIT, "create-replication")[1] is None
+    models.wait_roles(paris, lyon)
+    assert ask(lyon, "table t") == "1"
+    assert "already a replication" in paris.juju.action(UNIT, "create-replication")[1]
+    assert "already the primary" in paris.juju.action(UNIT, "promote-to-primary", scope="cluster")[1]
+    for new, old in ((lyon, paris), (paris, lyon)):
+        assert new.juju.action(UNIT, "promote-to-primary", scope="cluster")[1] is None
+        ask(new, "insert into t values (2)")
+        models.wait_roles(new, old)
+        if new is lyon:
+            assert_keeps_the_other_sites_password(models)
+            lock_out(lyon, "relation_id_4")
+            models.until("the lock", lambda: is_locked_out(lyon, shop))
+    serve(paris, "database:5", "wiki")  # Paris has applied its accounts by then
+    assert is_locked_out(paris, shop)
+    assert_warns_until_the_role_is_not_shared(models)
+    models.until("the rows", lambda: ask(lyon, "select sum(n) from t") == "5")
+
+    models.remove_by_force()
+    models.relate(8)
+    assert paris.juju.action(UNIT, "create-replication")[1] is None
+    ask(paris, "insert into t values (3)")
+    models.until("the new link", lambda: "promoted-cluster-counter" in paris.juju.data("replication-offer:8") and link_of(lyon) == link_of(paris))
+    models.wait_roles(paris, lyon)
+    models.until("the rows", lambda: ask(lyon, "select sum(n) from t") == "8")
+
+    models.remove_by_force()
+    paris.containers[UNIT].end()
+    lyon.everywhere("update-status")
+    assert lyon.statuses() == [("blocked", "Standalone read-only cluster")]
+    lyon.until("a refusal", lambda: "force=true" in (lyon.juju.action(UNIT, "promote-to-primary", scope="cluster")[1] or ""))
+    assert lyon.juju.action(UNIT, "promote-to-primary", scope="cluster", force=True)[1] is None
+    lyon.until("an active unit", lyon.is_active)
+    assert ask(lyon, "insert into t values (4) returning n").startswith("4")

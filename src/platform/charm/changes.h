@@ -67,6 +67,7 @@ struct Changes {
     std::string watch;
     JsonObject configuration;                  // a merge patch for the cluster's; empty = none
     std::optional<api::Request> site_request;  // to this unit's agent
+    bool renews_link = false;                  // of the relation `replication-offer`
     std::vector<NewSecret> secrets;
     std::vector<ChangedSecret> changed_secrets;
     std::vector<std::string> removed_secrets;  // their ids

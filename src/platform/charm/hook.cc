@@ -48,6 +48,8 @@ Status run_hook(World& world) {
         if (!done) world.note(done.error().message);
         if (done) changes.again = true;
     }
+    if (changes.renews_link)
+        if (const auto done = world.renew_link(); !done) world.note(done.error().message);
     for (const NewSecret& secret : changes.secrets) PGHERD_CHECK(world.add_secret(secret));
     for (const ChangedSecret& secret : changes.changed_secrets) PGHERD_CHECK(world.change_secret(secret));
     for (const std::string& id : changes.removed_secrets) PGHERD_CHECK(world.remove_secret(id));

@@ -22,6 +22,8 @@ class World {
     virtual Status watch(const std::string& question) = 0;
     virtual Status configure(const JsonObject& patch) = 0;
     virtual Status command(const api::Request& request) = 0;
+    // Makes a new link, and offers it in the relation `replication-offer`.
+    virtual Status renew_link() = 0;
 
     virtual Status add_secret(const NewSecret& secret) = 0;
     virtual Status change_secret(const ChangedSecret& secret) = 0;

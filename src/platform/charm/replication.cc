@@ -13,6 +13,10 @@ namespace pgherd::charm {
 namespace {
 
 constexpr std::size_t kLongestOwnSiteName = 38;
+// In the peer data: the relation that has carried a link, and the link that this site has removed because its
+// relation was gone. A suspended relation looks like a removed one, and returns with its former data.
+constexpr const char* kLinkedRelation = "replication-relation";
+constexpr const char* kEndedLink = "replication-ended";
 
 bool is_replication(const Relation& relation) {
     return relation.endpoint == kReplicationOffer || relation.endpoint == kReplication;
@@ -33,8 +37,35 @@ const Relation* relation_of_link(const Facts& facts, const std::string& link) {
 // A primary site without the other one would ask for it after each outage.
 std::string settle_former_link(const Facts& facts, const SiteState& site, Changes& changes) {
     if (!site.is_primary()) return "Standalone read-only cluster";
-    if (facts.cluster->takes_writes()) changes.site_request = {.method = "DELETE", .path = "site"};
+    if (!facts.cluster->takes_writes()) return {};
+    changes.site_request = {.method = "DELETE", .path = "site"};
+    tell(changes, *facts.peers, true, {{kEndedLink, site.link}});
     return {};
+}
+
+// The offering site makes a new link. The other one must not join it if it may have accepted writes.
+std::string settle_resumed(const Facts& facts, const Relation& relation, Changes& changes) {
+    if (relation.endpoint != kReplicationOffer)
+        return "This site was the primary while the replication relation was suspended; relate the sites "
+               "again";
+    const auto secret = facts.secrets.find(link_secret(relation));
+    if (secret == facts.secrets.end()) {
+        changes.questions.insert({Question::About::secret, link_secret(relation)});
+    } else if (secret->second) {
+        changes.removed_secrets.push_back(secret->second->id);
+        changes.again = true;
+    } else {
+        changes.renews_link = facts.cluster->takes_writes();
+    }
+    return {};
+}
+
+const Relation* resumed_relation(const Facts& facts) {
+    const Bag& known = facts.peers->own;
+    if (!known.contains(kEndedLink) || value_in(known, kEndedLink) != value_in(known, kRelatedLink))
+        return nullptr;
+    const auto found = std::ranges::find(facts.relations, value_in(known, kLinkedRelation), &Relation::key);
+    return found == facts.relations.end() ? nullptr : &*found;
 }
 
 // The action `create-replication` has made the secret.
@@ -96,12 +127,14 @@ std::string settle_replication(const Facts& facts, Changes& changes) {
         return {};
     const auto site = read_site_state(facts.cluster->configuration);
     if (const Relation* relation = site ? relation_of_link(facts, site->link) : nullptr) {
-        tell(changes, *facts.peers, true, {{kRelatedLink, site->link}});
+        tell(changes, *facts.peers, true, {{kRelatedLink, site->link}, {kLinkedRelation, relation->key()}});
         share_link(facts, *relation, changes);
         tell(changes, *relation, true,
              {{"promoted-cluster-counter", site->is_primary() ? fmt::to_string(site->term.number) : ""}});
         return {};
     }
+    if (const Relation* resumed = site ? nullptr : resumed_relation(facts))
+        return settle_resumed(facts, *resumed, changes);
     const Relation* offer = replication_relation(facts, kReplication);
     const bool is_offered = offer && !offered_data(*offer).empty();
     if (site && site->link != value_in(facts.peers->own, kRelatedLink)) return {};

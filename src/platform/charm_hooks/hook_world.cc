@@ -27,6 +27,7 @@
 #include "platform/charm_hooks/kubernetes.h"
 #include "platform/charm_hooks/own_authority.h"
 #include "platform/charm_hooks/relations.h"
+#include "platform/charm_hooks/replication_actions.h"
 #include "platform/charm_hooks/secret_files.h"
 
 namespace pgherd::juju {
@@ -297,6 +298,12 @@ Status HookWorld::command(const api::Request& request) {
     PGHERD_TRY(const std::string password, container_.read(kAgentPassword));
     PGHERD_CHECK(api::accepted(agent_.call(kAgent, request, std::string(trim(password)))));
     return {};
+}
+
+Status HookWorld::renew_link() {
+    Call call{.world = *this, .tools = tools_, .parameters = {}};
+    PGHERD_TRY(const charm::Facts facts, gather());
+    return offer_link(call, facts);
 }
 
 Status HookWorld::add_secret(const charm::NewSecret& secret) {

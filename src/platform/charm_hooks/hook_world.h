@@ -27,6 +27,7 @@ class HookWorld : public charm::World {
     Status watch(const std::string& question) override { return container_.watch(question); }
     Status configure(const JsonObject& patch) override;
     Status command(const api::Request& request) override;
+    Status renew_link() override;
     Status add_secret(const charm::NewSecret& secret) override;
     Status change_secret(const charm::ChangedSecret& secret) override;
     Status remove_secret(const std::string& id) override;

@@ -33,12 +33,14 @@ Result<api::SiteStatus> status_of_sites(Call& call) {
     return parse_as<api::SiteStatus>(body);
 }
 
-Status await_writes(Call& call) {
+// Gives the status with which this site accepts writes, or with `while_reachable`, has lost the other one.
+Result<api::SiteStatus> await_writes(Call& call, bool while_reachable = false) {
     std::string last;
     for (const Instant limit = boottime_now() + kPromotionTakes; boottime_now() < limit;
          call.world.wait(kLookAtSite)) {
-        const auto status = status_of_sites(call);
-        if (status && status->is_primary() && status->takes_writes) return {};
+        auto status = status_of_sites(call);
+        if (status && (status->is_primary() ? status->takes_writes : while_reachable && !status->reachable))
+            return status;
         last = status ? status->text : status.error().message;
     }
     return fail("The promotion has not finished yet, and continues: " + last);
@@ -46,16 +48,9 @@ Status await_writes(Call& call) {
 
 }  // namespace
 
-Result<Results> create_replication(Call& call) {
-    PGHERD_TRY(const charm::Facts facts, call.world.gather());
-    if (!facts.leader) return fail("The action can be run only on leader unit");
-    if (!facts.peers || !facts.cluster || !facts.cluster->leader())
-        return fail("Cluster not initialised yet.");
+Status offer_link(Call& call, const charm::Facts& facts) {
     const charm::Relation* relation = charm::replication_relation(facts, charm::kReplicationOffer);
-    if (!relation) return fail("This action must be run in the cluster where the offer was created.");
-    if (relation->own.contains(charm::kPrimaryClusterData) ||
-        charm::replication_relation(facts, charm::kReplication))
-        return fail("There is already a replication set up.");
+    if (!relation || !facts.peers || !facts.cluster) return fail("The relation or the cluster is gone.");
     api::SiteAddition names{.name = charm::site_name(facts),
                             .other = charm::value_in(relation->remote, charm::kSiteNameKey)};
     if (names.other.empty())
@@ -73,11 +68,25 @@ Result<Results> create_replication(Call& call) {
     const JsonObject data{{"endpoint", link.state.server.host}, {"link", link.state.link}};
     PGHERD_CHECK(call.world.write(
         {.relation = facts.peers->key(), .values = {{charm::kRelatedLink, link.state.link}}}));
-    PGHERD_CHECK(
-        call.world.write({.relation = relation->key(),
-                          .values = {{"name", call.text("name").empty() ? "default" : call.text("name")},
-                                     {charm::kPrimaryClusterData, to_text(data)}}}));
+    PGHERD_CHECK(call.world.write(
+        {.relation = relation->key(), .values = {{charm::kPrimaryClusterData, to_text(data)}}}));
     call.world.look_again();
+    return {};
+}
+
+Result<Results> create_replication(Call& call) {
+    PGHERD_TRY(const charm::Facts facts, call.world.gather());
+    if (!facts.leader) return fail("The action can be run only on leader unit");
+    if (!facts.peers || !facts.cluster || !facts.cluster->leader())
+        return fail("Cluster not initialised yet.");
+    const charm::Relation* relation = charm::replication_relation(facts, charm::kReplicationOffer);
+    if (!relation) return fail("This action must be run in the cluster where the offer was created.");
+    if (relation->own.contains(charm::kPrimaryClusterData) ||
+        charm::replication_relation(facts, charm::kReplication))
+        return fail("There is already a replication set up.");
+    PGHERD_CHECK(offer_link(call, facts));
+    const std::string name = call.text("name").empty() ? "default" : call.text("name");
+    PGHERD_CHECK(call.world.write({.relation = relation->key(), .values = {{"name", name}}}));
     return Results{};
 }
 
@@ -86,7 +95,7 @@ Result<Results> promote_cluster(Call& call, bool force) {
     if (!facts.cluster || !facts.cluster->leader()) return fail("Cluster not initialised yet.");
     constexpr const char* kIsPrimary = "This cluster is already the primary cluster.";
     if (!read_site_state(facts.cluster->configuration)) return fail(kIsPrimary);
-    PGHERD_TRY(const api::SiteStatus status, status_of_sites(call));
+    PGHERD_TRY(api::SiteStatus status, status_of_sites(call));
     if (status.is_primary() && status.takes_writes) return fail(kIsPrimary);
     if (!status.is_primary() && status.other_takes_writes) {
         const auto requested =
@@ -94,7 +103,11 @@ Result<Results> promote_cluster(Call& call, bool force) {
         if (!requested && !force)
             return fail(requested.error().message +
                         " Pass `force=true` to promote anyway, which can lose commits.");
-        force = !requested;
+        // The other site may have been lost just before, or be lost in the switchover.
+        if (requested) {
+            PGHERD_TRY(status, await_writes(call, force));
+            force = !status.is_primary();
+        }
     } else if (!force) {
         return fail(fmt::format("{} isn't reachable. Pass `force=true` to promote anyway. {}", status.other,
                                 api::possible_loss(status)));

@@ -5,6 +5,8 @@
 
 namespace pgherd::juju {
 
+// Links this site with the one of the relation `replication-offer`, and writes the link there.
+Status offer_link(Call& call, const charm::Facts& facts);
 Result<Results> create_replication(Call& call);
 Result<Results> promote_cluster(Call& call, bool force);
 // The password that counts for a system user, which may be the other site's.

@@ -281,6 +281,7 @@ class Double {
             return {};
         }
         Status command(const api::Request& /*request*/) override { return fail("this cluster has one site"); }
+        Status renew_link() override { return fail("this cluster has one site"); }
         Status configure(const JsonObject& patch) override {
             step();
             if (!around_.configuration) return fail("no cluster");
