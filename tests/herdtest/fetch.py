@@ -71,6 +71,7 @@ GROUPS = {
     "machines": [booted_root.root],
     "newest": [functools.partial(programs.postgres_bin, "newest"), functools.partial(programs.helpers, "newest"), minors.fetch,
                functools.partial(programs.postgres_bin, programs.UPGRADABLE),
+               functools.partial(programs.postgres_bin, programs.EXPERIMENTAL_POSTGRES),
                functools.partial(programs.postgres_bin, programs.WITHOUT_LZ4_AND_LDAP), programs.oldest_source_bin],
     "postgres": [functools.partial(programs.postgres_bin, major) for major in programs.POSTGRES_MAJORS]
                 + [functools.partial(programs.helpers, "newest")],

@@ -46,7 +46,8 @@ OLDEST_SOURCE = "12.3"  # of an import
 WITHOUT_LZ4_AND_LDAP = 16  # conda-forge's build of this major version supports neither
 
 ENDS = ("oldest", "newest")
-POSTGRES_MAJORS = tuple(sorted([TABLE["postgres"].oldest, *CONDA_POSTGRES, EXPERIMENTAL_POSTGRES]))
+IMAGE_MAJORS = tuple(sorted([TABLE["postgres"].oldest, *CONDA_POSTGRES]))
+POSTGRES_MAJORS = (*IMAGE_MAJORS, EXPERIMENTAL_POSTGRES)
 _CLONE_NEWNS = 0x20000
 _mounted = {}  # the version of each program that is not the machine's own now
 

@@ -10,7 +10,7 @@ from . import cache, paths, programs
 PROGRAM = os.path.join(paths.ROOT, "build", "release", "pgherd")
 _OF_DEBIAN_12 = "fe997f3"  # release 0.1.0; the image of 0.2 is made of the same packages
 _OPTIONS = {
-    **{major: ["--postgres", major, "--name", f"pgherd:dev-{major}"] for major in programs.POSTGRES_MAJORS},
+    **{major: ["--postgres", major, "--name", f"pgherd:dev-{major}"] for major in programs.IMAGE_MAJORS},
     # conda-forge's are too old to upgrade Debian's versions.
     **{major: ["--postgres", major, "--from", major] for major in ("16", "18")},
     "extended": ["--postgres", "17", "--from", "16", "--name", "pgherd:extended", "--extension", "hypopg",

@@ -73,7 +73,7 @@ class Single:
         return self.sql("select current_setting('server_version_num')::int / 10000")
 
 
-@pytest.fixture(scope="module", params=programs.POSTGRES_MAJORS)
+@pytest.fixture(scope="module", params=programs.IMAGE_MAJORS)
 def usual(request, kube, namespace):
     single = Single(kube, namespace, f"postgres-{request.param}")
     try:

@@ -70,7 +70,7 @@ def test_backups_go_on_the_last_moment_before_stays_restorable_and_the_databases
         herd.sql(TABLES)
         begin_notes(herd)
         before = herd.now()
-        assert herd.duty()["upgrade_to"] == {"16": "", "17": "", "18": ""} and herd.duty("upgrade")["text"] == ""
+        assert herd.duty()["upgrade_to"] == dict.fromkeys(("16", "17", "18", "19"), "") and herd.duty("upgrade")["text"] == ""
         upgrade(herd)
         herd.sql("insert into notes values ('c')")
         finished(herd)

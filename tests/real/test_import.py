@@ -79,6 +79,13 @@ def test_a_busy_database_moves_to_the_newest_version(version):
         move_the_shop(source, herd, "postgres")
 
 
+@pytest.mark.programs(postgres=19, pgbackrest="newest")
+@pytest.mark.parametrize(("version", "wal_level"), [(18, "logical"), (19, "replica")])
+def test_a_busy_database_moves_to_19(version, wal_level):
+    with contextlib.closing(Source(programs.postgres_bin(version), wal_level=wal_level)) as source, backed_up.cluster() as herd:
+        move_the_shop(source, herd, "postgres")
+
+
 def test_a_check_names_every_obstacle_and_changes_nothing(both_sides):
     source, herd = both_sides
     source.sql("create role stranger", f"create role weak login connection limit 5 password $${PASSWORD}$$",
@@ -306,7 +313,8 @@ def test_an_offline_import_needs_no_replication_and_leaves_the_source_open(impor
     herd = import_target
     with contextlib.closing(Source(paths.postgres_bin(), wal_level="replica")) as source:
         source.create_shop()
-        assert "wal_level = replica" in refusal(herd, *import_words(source))
+        if int(programs.in_use("postgres")) < 19:
+            assert "wal_level = replica" in refusal(herd, *import_words(source))
         assert "the source is still open" in herd.ctl(*import_words(source, "--offline"))
         assert source.databases()["shop"]
         imports.assert_same_contents(source, herd)

@@ -19,7 +19,7 @@ from herdtest.waiting import wait_for
 
 
 def is_version(name, end, found):
-    return f"{found}.".startswith(f"{programs.version(name, end)}.")
+    return bool(re.match(rf"{re.escape(programs.version(name, end))}(\D|$)", found))
 
 
 def version_of(program):
