@@ -15,6 +15,11 @@ std::size_t cost(const ForwardedLine& line) {
 }  // namespace
 
 void ForwardQueue::push(ForwardedLine line) {
+    // Lines that were read together have the same time. Loki would shuffle them, and drop those that are
+    // equal.
+    const bool clock_was_set_back = latest_ - line.time > std::chrono::seconds(1);
+    if (line.time <= latest_ && !clock_was_set_back) line.time = latest_ + std::chrono::microseconds(1);
+    latest_ = line.time;
     bytes_ += cost(line);
     lines_.push_back(std::move(line));
     while (bytes_ > max_bytes_ && lines_.size() > 1) {

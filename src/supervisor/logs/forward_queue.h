@@ -35,6 +35,7 @@ class ForwardQueue {
     std::size_t bytes_ = 0;
     std::deque<ForwardedLine> lines_;
     std::uint64_t lost_ = 0;
+    WallTime latest_;
 };
 
 }  // namespace pgherd

@@ -61,6 +61,16 @@ TEST(ForwardQueue, DropsTheOldestLinesAndSaysHowMany) {
     EXPECT_TRUE(queue.empty());
 }
 
+TEST(ForwardQueue, GivesEachLineALaterTimeUnlessTheClockWasSetBack) {
+    ForwardQueue queue(10'000);
+    const WallTime earlier = kTime - std::chrono::hours(1);
+    for (const WallTime time : {kTime, kTime, earlier}) queue.push({"a", time, "the same"});
+    const auto taken = queue.take(3);
+    EXPECT_EQ(taken[0].time, kTime);
+    EXPECT_EQ(taken[1].time, kTime + std::chrono::microseconds(1));
+    EXPECT_EQ(taken[2].time, earlier);
+}
+
 class SilentLog final : public Log {
   public:
     void write(const LogEvent& event) override { events.emplace_back(event.name); }
