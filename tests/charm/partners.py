@@ -9,11 +9,11 @@ from herdtest import charm_libraries
 
 
 class Partners:
-    def __init__(self, deployment):
+    def __init__(self, deployment, command=None):
+        """`command`: another program than partner_charms.py, with the same input and output."""
         self.deployment = deployment
-        python = os.path.join(charm_libraries.environment(), "bin", "python")
-        self.process = subprocess.Popen([python, "-I", os.path.join(HERE, "partner_charms.py")],
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        command = command or [os.path.join(charm_libraries.environment(), "bin", "python"), "-I", os.path.join(HERE, "partner_charms.py")]
+        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
     def relate(self, key, application, charm, options, offer=None, juju="3.6.14"):
         """`offer`: as in Juju.relate. `juju`: the version that the partner's library takes Juju for."""
