@@ -3,15 +3,6 @@
 #   docker build --build-arg BASE=postgis/postgis:18-3.6 --build-arg OLDEST=17 -t pgherd:postgis .
 ARG BASE
 
-# What is compiled on Debian 12 also runs on later releases.
-FROM debian:bookworm-slim AS compiler
-WORKDIR /source
-COPY tools/install tools/apt-packages.txt tools/
-RUN tools/install build libraries
-COPY . .
-ARG JOBS
-RUN CCACHE_DISABLE=1 DEV_JOBS=$JOBS ./dev build release pgherd && strip -o /pgherd build/release/pgherd
-
 FROM debian:trixie-slim AS system
 COPY deploy/image/packages deploy/image/before deploy/image/after /recipe/
 RUN set -eu; \
@@ -47,6 +38,15 @@ ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
 ARG OLDEST
 COPY deploy/image/packages deploy/image/before deploy/image/after deploy/image/adapt /recipe/
 RUN /recipe/adapt "$OLDEST" && rm -r /recipe
+
+# What is compiled on Debian 12 also runs on later releases. This stage comes late, so that an unsuitable base is refused before it.
+FROM debian:bookworm-slim AS compiler
+WORKDIR /source
+COPY tools/install tools/apt-packages.txt tools/
+RUN tools/install build libraries
+COPY . .
+ARG JOBS
+RUN CCACHE_DISABLE=1 DEV_JOBS=$JOBS ./dev build release pgherd && strip -o /pgherd build/release/pgherd
 
 FROM postgres${BASE:+-on-base}
 COPY --from=compiler /pgherd /usr/bin/pgherd

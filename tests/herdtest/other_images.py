@@ -1,4 +1,4 @@
-"""Images from what others publish, made of stand-ins: the Dockerfile on a foreign base, and `./dev image` with an apt source.
+"""Images from what others publish, made of stand-ins: the Dockerfile with and without a base, and `./dev image` with an apt source.
 
 The base is set up as the official image `postgres` is, with PostGIS and pgvector. The apt source has Debian 13's PostgreSQL 17 under a
 higher version number."""
@@ -7,7 +7,6 @@ import functools
 import http.server
 import os
 import pathlib
-import shutil
 import subprocess
 import tempfile
 import threading
@@ -16,6 +15,7 @@ from . import cache, debian, paths, workload_images
 
 MARK = "+stand.in"  # at the end of the versions in the apt source
 _PACKAGES = "postgresql-17,postgresql-17-postgis-3,postgresql-17-postgis-3-scripts,postgresql-17-pgvector,locales"
+_BUILD = ("build", "--isolation=chroot", "--pull-never", "--format=docker", "--layers")
 _BASE = """FROM scratch
 ADD root.tar /
 RUN echo 'exit 1' >/docker-entrypoint-initdb.d/10_own.sh
@@ -51,23 +51,36 @@ def buildah():
         yield ["unshare", "--mount", "buildah", f"--root={work}/root", f"--runroot={work}/run", "--storage-driver=overlay"]
 
 
-def build_on_base():
-    """The stage that compiles is replaced by the program that is built already."""
+def _add_debian(program, release):
+    """Under the name of Docker's image."""
+    def make(folder):
+        _run("mmdebstrap", "--quiet", "--variant=minbase", "--dpkgopt=force-unsafe-io", "--skip=output/dev,output/mknod", release,
+             f"{folder}/root.tar")
+        pathlib.Path(folder, "Dockerfile").write_text("FROM scratch\nADD root.tar /\n")
+    _run(*program, *_BUILD, f"--tag=docker.io/library/debian:{release}-slim", cache.folder(f"slim-{release}", "1", make))
+
+
+def _build(program, kind, context, *options):
+    name = f"docker.io/library/{workload_images.name(kind)}"
+    with tempfile.NamedTemporaryFile("w") as proxy:
+        print(_proxy(), file=proxy, flush=True)
+        _run(*program, *_BUILD, f"--volume={proxy.name}:/etc/apt/apt.conf.d/proxy:ro", f"--tag={name}", *options, context)
+    archive = pathlib.Path(workload_images.file(kind))
+    archive.parent.mkdir(exist_ok=True)
+    archive.unlink(missing_ok=True)
+    _run(*program, "push", "--disable-compression", name, f"oci-archive:{archive}:{name}")
+
+
+def build_with_dockerfile():
+    """As `docker build .` does in a clone of the last commit, and then once more with BASE."""
     base = cache.folder("foreign-base", cache.digest(_PACKAGES, _BASE), _make_root)
-    build = ["build", "--isolation=chroot", "--pull-never", "--format=docker"]
-    with buildah() as program, tempfile.TemporaryDirectory() as work:
-        context = pathlib.Path(work, "context")
-        shutil.copytree(pathlib.Path(paths.ROOT, "deploy/image"), context / "deploy/image")
-        _run("strip", "-o", context / "pgherd", workload_images.PROGRAM)
-        recipe = pathlib.Path(paths.ROOT, "Dockerfile").read_text()
-        (context / "Dockerfile").write_text(recipe.replace("COPY --from=compiler /pgherd", "COPY pgherd"))
-        pathlib.Path(work, "proxy").write_text(_proxy())
-        _run(*program, *build, "--tag=postgis", base)
-        name = f"docker.io/library/{workload_images.name('on-base')}"
-        _run(*program, *build, f"--volume={work}/proxy:/etc/apt/apt.conf.d/proxy:ro", "--build-arg=BASE=localhost/postgis", f"--tag={name}",
-             context)
-        pathlib.Path(workload_images.file("on-base")).unlink(missing_ok=True)
-        _run(*program, "push", "--disable-compression", name, f"oci-archive:{workload_images.file('on-base')}:{name}")
+    with buildah() as program, tempfile.TemporaryDirectory() as clone:
+        _run("git", "clone", "--quiet", "--depth=1", f"file://{paths.ROOT}", clone)
+        for release in ("bookworm", "trixie"):
+            _add_debian(program, release)
+        _build(program, "dockerfile", clone)
+        _run(*program, *_BUILD, "--tag=postgis", base)
+        _build(program, "on-base", clone, "--build-arg=BASE=localhost/postgis")
 
 
 def _fill_repository(folder):
@@ -101,4 +114,4 @@ def build_from_source():
                 server.shutdown()
 
 
-BUILDS = [build_on_base, build_from_source]
+BUILDS = [build_with_dockerfile, build_from_source]

@@ -1,4 +1,4 @@
-"""The image on a foreign base, the one from an apt source, and one that must not be built. `herdtest.fetch images` builds the first two."""
+"""The Dockerfile's images, the one from an apt source, and one that must not be built. `herdtest.fetch images` builds the others."""
 import json
 import pathlib
 import subprocess
@@ -14,7 +14,9 @@ from operated import Operated, query_as
 from testbed.network import CONTROL_PLANE
 
 pytestmark = [pytest.mark.long, pytest.mark.skipif(not agents.is_judged(), reason="only pgherd has these images")]
-NEAREST = "select name from places where ST_DWithin(place, 'POINT(13 52)', 100000) order by looks <-> '[1,0]' limit 1"
+# By image: its extensions, a column that needs them, and a condition on it.
+PLACES = {"dockerfile": (["vector"], "point(13.4, 52.5)", "place <@ circle '((13, 52), 1)'"),
+          "on-base": (["postgis", "vector"], "'POINT(13.4 52.5)'::geography", "ST_DWithin(place, 'POINT(13 52)', 100000)")}
 
 
 def test_nothing_but_the_files_of_a_base_is_inherited():
@@ -25,19 +27,22 @@ def test_nothing_but_the_files_of_a_base_is_inherited():
     assert not [variable for variable in config["Env"] if variable.startswith("PGDATA=")]
 
 
-def test_a_cluster_with_postgis_and_pgvector_fails_over_and_restores(kube, namespace, tmp_path):
-    kube.load(workload_images.file("on-base"))
+@pytest.mark.parametrize("image", PLACES)
+def test_a_cluster_with_extensions_fails_over_and_restores(kube, namespace, tmp_path, image):
+    extensions, place, is_near = PLACES[image]
+    nearest = f"select name from places where {is_near} order by looks <-> '[1,0]' limit 1"
+    kube.load(workload_images.file(image))
     operated.install(kube)
     operated.restrict(kube, namespace)
     pg = Operated(kube, namespace, str(tmp_path), "maps", size=2)
     bucket = S3Server(str(tmp_path), host=CONTROL_PLANE, inside=kube.command).start()
     try:
-        pg.create(image=workload_images.name("on-base"), members=2, users={"maps": {}},
-                  databases={"maps": {"owner": "maps", "extensions": ["postgis", "vector"]}},
+        pg.create(image=workload_images.name(image), members=2, users={"maps": {}},
+                  databases={"maps": {"owner": "maps", "extensions": extensions}},
                   backup={"repositories": {"s3": operated.repository(pg, bucket)}})
         pg.wait_reason("Ready", deadline=400)
         login = pg.login("maps")
-        assert query_as(pg, login, "create table places as select 'Berlin' as name, 'POINT(13.4 52.5)'::geography as place, "
+        assert query_as(pg, login, f"create table places as select 'Berlin' as name, {place} as place, "
                                    "'[1,2]'::vector as looks") == "SELECT 1"
         with pg.losing_no_write():
             former = pg.wait_leader()
@@ -46,7 +51,7 @@ def test_a_cluster_with_postgis_and_pgvector_fails_over_and_restores(kube, names
         pg.node_of(former).start()
         pg.wait_whole(240)
         pg.wait_reason("Ready")
-        assert query_as(pg, login, NEAREST) == "Berlin"
+        assert query_as(pg, login, nearest) == "Berlin"
 
         pg.ctl("backup")
         pg.psql("select pg_create_restore_point('before')")
@@ -54,7 +59,7 @@ def test_a_cluster_with_postgis_and_pgvector_fails_over_and_restores(kube, names
         pg.ctl("restore", "--force", "--to", "before")
         pg.wait_whole()
         pg.wait_route()
-        assert query_as(pg, login, NEAREST) == "Berlin"
+        assert query_as(pg, login, nearest) == "Berlin"
     finally:
         bucket.stop()
 

@@ -8,6 +8,7 @@ import tempfile
 
 import pytest
 
+from herdtest import paths
 from herdtest.containers import NAME, REST, SECRETS, STREAMS, Container, until, write_secrets
 from herdtest.etcd import Etcd
 from herdtest.net import Net
@@ -132,3 +133,14 @@ def test_a_container_alone_makes_an_authority_of_its_own(folder, net):
         until(alone, "the pooler", lambda: alone.ask(authority, "select 1", port=6432) == "1")
     finally:
         alone.stop()
+
+
+def test_a_base_of_debian_11_is_refused_before_anything_is_installed_or_compiled(tmp_path):
+    shutil.copy(f"{paths.ROOT}/deploy/image/adapt", tmp_path)  # without the scripts that it calls, so that it can change nothing here
+    (tmp_path / "status").write_text("Package: libc6\nStatus: install ok installed\nArchitecture: all\nVersion: 2.31-13+deb11u11\n")
+    done = subprocess.run([tmp_path / "adapt"], env={**os.environ, "DPKG_ADMINDIR": str(tmp_path)}, capture_output=True, text=True,
+                          check=False)
+    assert done.returncode == 1 and "2.31-13+deb11u11, is too old" in done.stderr and "Debian 12 or later" in done.stderr, done
+    with open(f"{paths.ROOT}/Dockerfile") as file:
+        recipe = file.read()
+    assert recipe.index("RUN /recipe/adapt") < recipe.index(" AS compiler")
