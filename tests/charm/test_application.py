@@ -1,46 +1,24 @@
-"""Canonical's postgresql-test-app as a client of the charm. No package has it, so $TEST_APP_CHARM names a checkout."""
+"""Canonical's postgresql-test-app as a client of the charm. $TEST_APP_CHARM names a checkout."""
 import contextlib
 import json
 import os
-import pathlib
-import shutil
 import signal
 
 import pytest
 from alone import Together
-from juju import HERE
-from partners import Partners
+from canonical import Canonical
 
-from herdtest import ops, processes, pypi
+from herdtest import processes
 
 SOURCE = os.environ.get("TEST_APP_CHARM", "")
 DATABASE = "postgresql_test_app_database"
-# The charm finds the Services in /etc/hosts.
-INSIDE = 'mount --bind "$1" /etc/hosts && cd "$2" && shift 2 && exec "$@"'
 
 pytestmark = pytest.mark.skipif(not SOURCE, reason="$TEST_APP_CHARM is not set")
 
 
-class Application(Partners):
-    def __init__(self, charm, folder):
-        packages = (f"ops[testing]=={ops.VERSION}", "psycopg2-binary==2.9.12", "tenacity==9.1.4")
-        venv = pypi.environment("test-application", *packages)
-        shutil.copytree(SOURCE, folder / "charm")
-        (folder / "charm/venv").symlink_to(venv)
-        self.hosts = folder / "hosts"
-        self.hosts.touch()
-        super().__init__(charm, charm.net["etcd"].command([
-            "unshare", "--mount", "sh", "-c", INSIDE, "sh", str(self.hosts), str(folder / "charm"), f"{venv}/bin/python", "-I",
-            os.path.join(HERE, "application_charm.py"), json.dumps({"sleep_interval": 20})]))
-
-    def route(self):
-        """Stands in for the Services."""
-        charm = self.deployment
-        places = {"primary": charm.primary(), "replicas": next(iter(charm.standbys()))}
-        self.hosts.write_text("".join(f"{charm.hosts[unit].address} pgherd-{role}.m.svc.cluster.local\n" for role, unit in places.items()))
-
+class Application(Canonical):
     def action(self, name, **parameters):
-        return self.run({"action": name, "parameters": parameters})
+        return self.run({"do": "action", "name": name, "parameters": parameters})
 
     def sql(self, query, relation="database", dbname=DATABASE, readonly=False):
         return self.action("run-sql", **{"relation-name": relation, "dbname": dbname, "query": query, "readonly": readonly})
@@ -55,8 +33,7 @@ def charm():
 
 @pytest.fixture(scope="module")
 def application(charm, tmp_path_factory):
-    with contextlib.closing(Application(charm, tmp_path_factory.mktemp("application"))) as made:
-        made.route()
+    with contextlib.closing(Application(charm, "postgresql-test-app", SOURCE, (), tmp_path_factory.mktemp("application"))) as made:
         made.relate("database:3", "postgresql-test-app", "database", {}).wait_for("database_created")
         yield made
         made.action("stop-continuous-writes")
@@ -84,7 +61,8 @@ def test_its_writes_continue_through_a_failover(charm, application):
     container = charm.containers[former]
     for pid in processes.descendants(container.pebble.pid):
         processes.send(pid, signal.SIGKILL)
-    charm.until("another primary", lambda: any(charm.juju.status(unit) == ("active", "Primary") for unit in charm.containers if unit != former))
+    others = set(charm.containers) - {former}
+    charm.until("another primary", lambda: ("active", "Primary") in map(charm.juju.status, others))
     charm.until("active units", charm.is_active, 120)
     application.route()
     before = count()

@@ -183,6 +183,7 @@ def test_pgbouncer_k8s_can_make_databases_and_users_for_its_clients(charm):
         assert run(own, database, "set role charmed_databases_owner", "select set_up_predefined_catalog_roles()", "reset role",
                    f"create user {name} password 'x' in role relation_access, charmed_{database}_admin, charmed_{database}_dml",
                    "create schema if not exists lookup") == ""
+        assert run(own, "pgbouncer", f"select count(*) > 0 from pg_hba_file_rules where '{name}' = any(user_name)") == "t"
         return name, "x"
 
     charm.juju.relate("database:20", "pooler", {"database": "pgbouncer", "extra-user-roles": "SUPERUSER"})

@@ -194,7 +194,8 @@ def test_two_applications_replicate_switch_over_and_survive_a_forced_removal(mod
     models.relate(8)
     assert paris.juju.action(UNIT, "create-replication")[1] is None
     ask(paris, "insert into t values (3)")
-    models.until("the new link", lambda: "promoted-cluster-counter" in paris.juju.data("replication-offer:8") and link_of(lyon) == link_of(paris))
+    models.until("the new link",
+                 lambda: "promoted-cluster-counter" in paris.juju.data("replication-offer:8") and link_of(lyon) == link_of(paris))
     models.wait_roles(paris, lyon)
     models.until("the rows", lambda: ask(lyon, "select sum(n) from t") == "8")
 

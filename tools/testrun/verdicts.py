@@ -13,7 +13,7 @@ from .jobs import Job, Outcome, Verdict, with_all_they_need
 from .sources import Sources
 
 # Variables of the caller with these prefixes change what the tests do.
-SETTINGS = ("PGHERD_", "POSTGRES_BIN=", "PEBBLE_PROGRAM=", "LOKI_PROGRAM=", "TEST_APP_CHARM=",
+SETTINGS = ("PGHERD_", "POSTGRES_BIN=", "PEBBLE_PROGRAM=", "LOKI_PROGRAM=", "TEST_APP_CHARM=", "PGBOUNCER_CHARM=",
             "KUBE_", "GTEST_", "SEED=", "HISTORY=", "HISTORIES=", "CI=", "FUZZ_BUILD=",
             "ASAN_OPTIONS=", "LSAN_OPTIONS=", "TSAN_OPTIONS=", "UBSAN_OPTIONS=")
 

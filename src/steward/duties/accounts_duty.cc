@@ -286,8 +286,9 @@ Async<void> AccountsDuty::settle_pgbouncer_functions(const std::string& database
         problems_.push_back(session.error().message);
         co_return Status{};
     }
-    PGHERD_CO_TRY(const sql::Table seen,
-                  co_await (*session)->query(care::pgbouncer_charm_functions_query(), after(kStatementTime)));
+    PGHERD_CO_TRY(
+        const sql::Table seen,
+        co_await (*session)->query(care::pgbouncer_charm_functions_query(database), after(kStatementTime)));
     if (seen.at(0, "there") == "t") co_return Status{};
     co_return co_await run(**session, care::pgbouncer_charm_functions(database));
 }

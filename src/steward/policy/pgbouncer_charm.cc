@@ -64,6 +64,15 @@ BEGIN
   DROP EVENT TRIGGER pgherd_adopt_clients;
 END)";
 
+// Step 4. No line of pg_hba.conf names the user, so a view that hides the catalog's spells out `all`.
+constexpr std::string_view kRulesView = R"(
+CREATE SCHEMA IF NOT EXISTS pgherd_pgbouncer_charm;
+CREATE OR REPLACE VIEW pgherd_pgbouncer_charm.pg_hba_file_rules AS
+  SELECT CASE WHEN 'all' = ANY (user_name) THEN ARRAY(SELECT usename::text FROM pg_catalog.pg_user)
+              ELSE user_name END AS user_name
+  FROM pg_catalog.pg_hba_file_rules;
+ALTER DATABASE pgbouncer SET search_path = pgherd_pgbouncer_charm, pg_catalog)";
+
 bool is_wanted(const AccountWishes& wishes) {
     return std::ranges::any_of(wishes.users, [](const auto& user) {
         return !user.second.absent && std::ranges::count(user.second.roles, pgbouncer_charm::kRole) > 0;
@@ -76,6 +85,7 @@ std::set<std::string> pgbouncer_charm_databases(const AccountWishes& wishes) {
     if (!is_wanted(wishes)) return {};
     std::set<std::string> databases = wishes.databases_in_use();
     databases.insert("template1");  // New databases are copies of it.
+    databases.emplace(pgbouncer_charm::kDatabase);
     return databases;
 }
 
@@ -96,7 +106,9 @@ AccountPlan plan_pgbouncer_charm(const AccountWishes& wishes, const ServerSeen& 
     return plan;
 }
 
-std::string pgbouncer_charm_functions_query() {
+std::string pgbouncer_charm_functions_query(const std::string& database) {
+    if (database == pgbouncer_charm::kDatabase)
+        return "SELECT to_regclass('pgherd_pgbouncer_charm.pg_hba_file_rules') IS NOT NULL AS there";
     return fmt::format(
         "SELECT count(*) = 2 AS there FROM pg_proc WHERE pronamespace = 'pg_catalog'::regnamespace AND "
         "prosrc IN ($body${}$body$, $body${}$body$)",
@@ -106,6 +118,8 @@ std::string pgbouncer_charm_functions_query() {
 // In pg_catalog no client can replace them, and no dump has them. They run with the rights of whoever has
 // logged in, so they give nobody more than that.
 Statement pgbouncer_charm_functions(const std::string& database) {
+    if (database == pgbouncer_charm::kDatabase)
+        return {"create the view of pg_hba.conf for pgbouncer-k8s", database, std::string(kRulesView)};
     return {fmt::format("create the functions for pgbouncer-k8s in database \"{}\"", database), database,
             fmt::format(
                 "CREATE OR REPLACE FUNCTION pg_catalog.pgherd_adopt_clients() RETURNS event_trigger"
