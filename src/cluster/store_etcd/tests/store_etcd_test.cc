@@ -244,6 +244,8 @@ TEST_F(EtcdStoreTest, AWatchMovesAwayFromAnEndpointThatFailsAWrite) {
     EtcdServer server;
     Proxy working(loop_, server.port());
     Proxy breaking(loop_, server.port(), is_etcd_write);
+    // While etcd is starting, a store tries all its endpoints, and either may be the first to answer.
+    ASSERT_TRUE(caller_.reachable(*open(server.config())));
     StoreConfig config = server.config();
     config.endpoints = {{"127.0.0.1", breaking.port()}, {"127.0.0.1", working.port()}};
     const auto store = open(config);

@@ -231,6 +231,7 @@ TEST_F(SqliteFile, TooManyCallsAtOnceAreRefusedNotQueuedForEver) {
     Client client(path_);
     int done = 0;
     int refused = 0;
+    disk_.sync_takes(2s);  // so that the writes cannot keep up with the calls
     for (int i = 0; i < 1000; ++i)
         client.store->swap({"leader", Always{}, "m1", {}}, boottime_now() + 20s,
                            [&](Result<Revision> result) {
@@ -239,6 +240,7 @@ TEST_F(SqliteFile, TooManyCallsAtOnceAreRefusedNotQueuedForEver) {
                                                !result.error().maybe_done());
                                ++(result ? done : refused);
                            });
+    disk_.sync_takes(0ms);
     ASSERT_TRUE(client.loop.run_until([&] { return done + refused == 1000; }, 20s));
     EXPECT_GE(done, 256);
     EXPECT_GT(refused, 0);
