@@ -64,13 +64,13 @@ class Command(subprocess.Popen[str]):
 
 
 class Machine:
-    def __init__(self, name: str, net: Net, folder: Path) -> None:
+    def __init__(self, name: str, net: Net, folder: Path, system: Path) -> None:
         self.name = name
         self.host = Host(net, name, NAMES.index(name) + 1)
         self.address: str = self.host.address
         self.shell = folder / "shell"  # a program that runs its arguments on this machine
-        self._folder = folder
-        self._nspawn: subprocess.Popen[bytes] | None = None
+        self._folder, self._system = folder, system
+        self._host_process: subprocess.Popen[bytes] | None = None
         self._power = contextlib.ExitStack()
         self._make_disk()
 
@@ -106,12 +106,16 @@ class Machine:
         return sh(*booted_root.program("journalctl"), f"--directory={self._folder}/disk/var/log/journal", f"--unit={unit}",
                   f"--lines={lines or 'all'}", "--output=short-precise", "--quiet", check=False)
 
+    def console(self) -> str:
+        """Covers all boots."""
+        return (self._folder / "console").read_text(errors="replace")
+
     def is_on(self) -> bool:
-        return self._nspawn is not None and self._nspawn.poll() is None
+        return self._host_process is not None and self._host_process.poll() is None
 
     def wants_reboot(self) -> bool:
         """A machine that a command has rebooted stays off until `power_on`."""
-        return self._nspawn is not None and self._nspawn.poll() == _WANTS_REBOOT
+        return self._host_process is not None and self._host_process.poll() == _WANTS_REBOOT
 
     def power_on(self) -> None:
         """Returns when each enabled unit has started or failed."""
@@ -122,16 +126,11 @@ class Machine:
         self.host.net.add(self.host)
         self._power.callback(self.host.net.remove, self.host)
         sh("ip", "-n", self.host.namespace, "link", "set", "eth0", "address", f"02:00:00:00:00:{NAMES.index(self.name) + 1:02}")
-        self._nspawn = self._start_nspawn(groups)
-        self._power.callback(self._kill, self._nspawn)
-        try:
+        self._host_process = self._start_nspawn(groups)
+        self._power.callback(self._kill, self._host_process)
+        with self._showing_the_console():
             self.shell.write_text(_SHELL.format(group=groups[0], init=wait_for(f"systemd on {self}", self._init, 30)))
-            self.shell.chmod(0o755)
-            wait_for(f"{self} to boot",
-                     lambda: self.run("systemctl is-system-running --wait", check=False).stdout.strip() in ("running", "degraded"), 120)
-        except AssertionError as error:
-            error.add_note((self._folder / "console").read_text(errors="replace")[-4000:])
-            raise
+        self._wait_booted(120)
 
     def power_off(self) -> None:
         self._shut_down("poweroff")
@@ -151,6 +150,20 @@ class Machine:
         self._make_disk()
         self.power_on()
 
+    def _wait_booted(self, seconds: float) -> None:
+        self.shell.chmod(0o755)
+        with self._showing_the_console():
+            wait_for(f"{self} to boot",
+                     lambda: self.run("systemctl is-system-running --wait", check=False).stdout.strip() in ("running", "degraded"), seconds)
+
+    @contextlib.contextmanager
+    def _showing_the_console(self) -> Iterator[None]:
+        try:
+            yield
+        except AssertionError as error:
+            error.add_note(self.console()[-4000:])
+            raise
+
     def _make_disk(self) -> None:
         disk = self._folder / "disk"
         (disk / "etc").mkdir(parents=True)
@@ -164,16 +177,17 @@ class Machine:
         nspawn = [*booted_root.program("systemd-nspawn"), "--boot", "--directory=root", f"--machine={self.name}", "--register=no",
                   "--keep-unit", f"--network-namespace-path=/run/netns/{self.host.namespace}", "--resolv-conf=off", "--timezone=off",
                   "--link-journal=no", "--console=read-only", f"--rlimit=NOFILE=1024:{resource.getrlimit(resource.RLIMIT_NOFILE)[1]}"]
-        environment = {"PATH": os.environ["PATH"], "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1", "lower": str(booted_root.root()),
+        environment = {"PATH": os.environ["PATH"], "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1", "lower": str(self._system),
                        "groups": " ".join(map(str, groups))}
         with open(self._folder / "console", "ab") as console:
             return subprocess.Popen(["unshare", "--mount", "sh", "-ec", _POWER_ON, "sh", *nspawn], cwd=self._folder, env=environment,
                                     stdin=subprocess.DEVNULL, stdout=console, stderr=console, start_new_session=True)
 
     def _init(self) -> int | None:
-        assert self._nspawn
+        assert self._host_process
         assert self.is_on(), f"{self} did not boot"
-        return next((pid for pid in processes.descendants(self._nspawn.pid) if Path(f"/proc/{pid}/comm").read_text() == "systemd\n"), None)
+        inside = processes.descendants(self._host_process.pid)
+        return next((pid for pid in inside if Path(f"/proc/{pid}/comm").read_text() == "systemd\n"), None)
 
     def _spawn(self, command: str, stdin: int, stderr: int) -> Command:
         if not self.is_on():
@@ -202,23 +216,24 @@ def on_each(machines: Iterable[Machine], action: Callable[[Machine], T]) -> list
 
 
 class Site:
-    def __init__(self, folder: Path, cleanup: contextlib.ExitStack) -> None:
-        self.folder = folder
+    def __init__(self, folder: Path, cleanup: contextlib.ExitStack, system: Path, ipv6: bool) -> None:
+        self.folder, self._system = folder, system
         self.machines: dict[str, Machine] = {}
         self._cleanup = cleanup
         self._writers = itertools.count()
-        self._net = Net([], subnet="10.0.0")
+        self._net = Net([], ipv6, subnet="10.0.0")
         cleanup.callback(self._net.close)
         self.client = Host(self._net, "client", 0)
-        self.client.address = "10.0.0.1"
+        if not ipv6:
+            self.client.address = "10.0.0.1"
         self._net.add(self.client)
 
-    def boot(self, *names: str) -> list[Machine]:
-        machines = [Machine(name, self._net, self.folder / name) for name in names]
+    def boot(self, *names: str, kind: type[Machine] = Machine) -> list[Machine]:
+        machines = [kind(name, self._net, self.folder / name, self._system) for name in names]
         for machine in machines:
             self.machines[machine.name] = machine
             self._cleanup.callback(machine.cut_power)
-        on_each(machines, Machine.power_on)
+        on_each(machines, kind.power_on)
         return machines
 
     def make_etcd(self) -> Etcd:
@@ -247,16 +262,15 @@ class Site:
 
 
 @contextlib.contextmanager
-def site(on_disk: bool = False) -> Iterator[Site]:
+def site(on_disk: bool = False, system: Callable[[], Path] = booted_root.root, ipv6: bool = False) -> Iterator[Site]:
     """The machines' disks are in memory, or with `on_disk` on the file system of the cache."""
     privileges.require("namespaces")
-    booted_root.root()
     with contextlib.ExitStack() as cleanup:
         folder = cleanup.enter_context(tempfile.TemporaryDirectory(prefix="pgherd-booted-", dir=cache.ROOT if on_disk else None))
         if not on_disk:
             sh("mount", "-t", "tmpfs", "-o", "mode=700", "tmpfs", folder)
             cleanup.callback(sh, "umount", "--lazy", folder)
-        made = Site(Path(folder), cleanup)
+        made = Site(Path(folder), cleanup, system(), ipv6)
         try:
             yield made
         except BaseException:

@@ -1,9 +1,10 @@
-"""The root file system of the machines in booted.py: Debian 12 with systemd, and with everything that pgherd's package asks for.
+"""The root file systems of the machines in booted.py: Debian with systemd, and with everything that pgherd's package asks for.
 
 The packages are as `apt install` leaves them, so PostgreSQL has its cluster `main`, and Debian's services start at boot.
 pgherd itself is not installed, which lets one root serve every build."""
 import pathlib
 import subprocess
+from collections.abc import Sequence
 
 from . import cache
 
@@ -12,18 +13,32 @@ SYSTEM = ("systemd", "systemd-sysv", "systemd-container", "dbus", "libpam-system
 # The machines cannot download, so this must cover Depends and Recommends of the package.
 FOR_PGHERD = ("postgresql-15", "pgbouncer", "pgbackrest", "prometheus-postgres-exporter", "etcd-server", "etcd-client",
               "libboost-json1.81.0", "libfmt9", "libsqlite3-0", "libyaml-cpp0.7")
-_STEPS = (f"apt-get -qq install --install-recommends {' '.join(FOR_PGHERD)} >/dev/null",
-          "pg_conftool 15 main set port 5432",  # it got another one if the host uses this port
-          "rm -f /var/lib/dbus/machine-id /etc/resolv.conf")
+# The package is built on Debian 12, so this also has its libraries, as a machine that was upgraded does. And it can boot under QEMU.
+_FOR_DEBIAN_13 = ("postgresql-17", *FOR_PGHERD[1:], "linux-image-cloud-amd64", "openssh-server")
+_ADD_DEBIAN_12 = "sh -c 'sed -n s/trixie/bookworm/gp /etc/apt/sources.list >/etc/apt/sources.list.d/12.list; apt-get -qq update'"
+
+
+def _steps(packages: Sequence[str], postgres: int) -> Sequence[str]:
+    return (f"apt-get -qq install --install-recommends {' '.join(packages)} >/dev/null",
+            f"pg_conftool {postgres} main set port 5432",  # it got another one if the host uses this port
+            "rm -f /var/lib/dbus/machine-id /etc/resolv.conf")
+
+
+def _made(kind: str, release: str, steps: Sequence[str]) -> pathlib.Path:
+    options = ["--variant=minbase", f"--include={','.join(SYSTEM)}", "--dpkgopt=force-unsafe-io",
+               *(f'--customize-hook=chroot "$1" {step}' for step in steps)]
+
+    def make(folder: str) -> None:
+        subprocess.run(["mmdebstrap", "--quiet", *options, release, f"{folder}/root"], stdin=subprocess.DEVNULL, check=True)
+    return pathlib.Path(cache.folder(kind, cache.digest(*options), make), "root")
 
 
 def root() -> pathlib.Path:
-    options = ["--variant=minbase", f"--include={','.join(SYSTEM)}", "--dpkgopt=force-unsafe-io",
-               *(f'--customize-hook=chroot "$1" {step}' for step in _STEPS)]
+    return _made("booted", "bookworm", _steps(FOR_PGHERD, 15))
 
-    def make(folder: str) -> None:
-        subprocess.run(["mmdebstrap", "--quiet", *options, "bookworm", f"{folder}/root"], stdin=subprocess.DEVNULL, check=True)
-    return pathlib.Path(cache.folder("booted", cache.digest(*options), make), "root")
+
+def debian_13() -> pathlib.Path:
+    return _made("booted-13", "trixie", (_ADD_DEBIAN_12, *_steps(_FOR_DEBIAN_13, 17)))
 
 
 def program(name: str) -> list[str]:

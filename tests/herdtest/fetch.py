@@ -13,6 +13,8 @@ usage: PYTHONPATH=tests python3 -m herdtest.fetch [GROUP...]
   drivers     the drivers for Java, Go and Node.js
   frameworks  Django, Rails, Spring, PHP, lib/pq, node-postgres and a job queue
   machines    the root file system of the machines that boot systemd
+  virtual     the same for Debian 13, with a kernel
+  emulator    QEMU for programs for arm64
 
 Without a group it fetches the first six. It goes on after a failure, and exits with 0 if everything is there, with 77 if the only
 trouble is that micromamba is missing, and else with 1."""
@@ -27,6 +29,7 @@ from . import (
     charm_libraries,
     conda,
     drivers,
+    emulator,
     frameworks,
     helm,
     ldap,
@@ -69,6 +72,8 @@ GROUPS = {
     "drivers": list(drivers.OTHERS.values()),
     "frameworks": list(frameworks.COMMANDS.values()),
     "machines": [booted_root.root],
+    "virtual": [booted_root.debian_13],
+    "emulator": [emulator.fetch],
     "newest": [functools.partial(programs.postgres_bin, "newest"), functools.partial(programs.helpers, "newest"), minors.fetch,
                functools.partial(programs.postgres_bin, programs.UPGRADABLE),
                functools.partial(programs.postgres_bin, programs.EXPERIMENTAL_POSTGRES),

@@ -81,9 +81,10 @@ class Debian:
 
 
 @contextlib.contextmanager
-def fresh_debian() -> Iterator[Debian]:
+def fresh_debian(root: str | None = None) -> Iterator[Debian]:
+    """`root`: another system than base(). It stays unchanged."""
     privileges.require("namespaces")
-    lower = base()
+    lower = root or base()
     folder = tempfile.mkdtemp(prefix="pgherd-debian-")
     os.chmod(folder, 0o755)
     words = ["unshare", "--mount", "--net", "--ipc", "--pid", "--fork", "--kill-child", "sh", "-c", _START, "sh", lower]

@@ -28,7 +28,8 @@ class Loki:
             "analytics": {"reporting_enabled": False},
             "server": {"http_listen_address": "127.0.0.1", "http_listen_port": http, "grpc_listen_address": "127.0.0.1",
                        "grpc_listen_port": grpc, "log_level": "warn"},
-            "common": {"instance_addr": "127.0.0.1", "instance_interface_names": ["lo"], "path_prefix": str(folder), "replication_factor": 1,
+            "common": {"instance_addr": "127.0.0.1", "instance_interface_names": ["lo"], "path_prefix": str(folder),
+                       "replication_factor": 1,
                        "ring": {"kvstore": {"store": "inmemory"}},
                        "storage": {"filesystem": {"chunks_directory": f"{folder}/chunks", "rules_directory": f"{folder}/rules"}}},
             "ingester": {"lifecycler": {"min_ready_duration": "0s"}},
@@ -45,7 +46,7 @@ class Loki:
         if self.process:
             processes.end(self.process)
 
-    def _get(self, path: str, **parameters: str) -> Any:  # noqa: ANN401
+    def _get(self, path: str, **parameters: str) -> Any:
         with urllib.request.urlopen(f"{self.url}{path}?{urllib.parse.urlencode(parameters)}", timeout=10) as answer:
             return json.load(answer)
 

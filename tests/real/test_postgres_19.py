@@ -20,7 +20,7 @@ def test_a_cluster_of_18_is_upgraded_under_writes_and_then_fails_over_and_restor
         writer = herd.writes(herd.dsn("gateway_port"))
         upgrade(herd, "--force")
         leader = herd.wait_healthy()
-        assert herd.sql("select current_setting('server_version_num')::int / 10000, current_setting('max_locks_per_transaction')") == "19|128"
+        assert (herd.sql("show server_version_num")[:2], herd.sql("show max_locks_per_transaction")) == ("19", "128")
         wait_for("a quorum of two", lambda: [row["Role"] for row in herd.members().values()].count("Quorum Standby") == 2)
         kill([herd.postmaster(leader)])
         wait_for("another leader", lambda: herd.healthy() not in (None, leader))

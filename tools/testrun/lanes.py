@@ -16,7 +16,7 @@ from .jobs import Job, Pool
 SUITES: Mapping[str, Sequence[str]] = {
     "quick": ("static", "unit", "sim", "package", "journeys"),
     "full": ("static", "unit", "sim", "seeds", "package", "real", "faults", "kube", "lint", "fuzz"),
-    "long": ("soak", "pairs", "install", "newest", "asan", "tsan", "sweep", "strict", "hunt"),
+    "long": ("soak", "pairs", "install", "newest", "arm64", "asan", "tsan", "sweep", "strict", "hunt"),
 }
 
 
@@ -32,7 +32,8 @@ CHECKS, DOWNLOADS, COMPUTING = Pool(cores=math.inf), Pool(background=True), Pool
 # A test is weighed by its average, so some room stays free for its peaks and for the kernel.
 TESTS = Pool(cores=_number("DEV_TEST_CORES", 0.75 * CORES))
 # The cores of those files that must not wait for one.
-RESERVED = {"tests/real/test_tls.py": 2,  # its clients keep two cores busy, while certificates are renewed 5 s before they expire
+RESERVED = {"tests/real/test_virtual_machine.py": 2,  # QEMU emulates each instruction
+            "tests/real/test_tls.py": 2,  # its clients keep two cores busy, while certificates are renewed 5 s before they expire
             "tests/docs/test_machines_guide.py": 2}  # the guide promises a time
 # A Kubernetes that is short of CPU falls ever further behind, and then looks like a light job. Two fit on two cores, but not three.
 KUBERNETES_CORES = 0.7
@@ -41,6 +42,11 @@ COSTLY_JOURNEYS = ("test_operations.py", "test_tls.py", "test_import.py", "test_
                    "test_backup.py", "test_pooler.py")
 FAULTS = "tests/real/test_random_faults.py"
 PAIRS = "tests/real/test_pairs.py"
+ARM64 = "tests/package/test_arm64.py"
+# QEMU turns vfork into fork, has no seccomp, and finds the libraries by a variable that the guard does not pass on.
+NOT_EMULATED = ("*.SaysWhyAProgramCannotStart", "*.BecomesAnotherUserWithoutOurGroups", "*.TellsThatACommandCannotStart",
+                "*.RefusesToRunWhereItsDeathWouldNotEndPostgres", "*.EndsAPostmasterThatHasClosedWhatItInherited",
+                "*.ClosesThePipeBeforeItSignalsThePostmaster")
 SIMULATED = ("sim", "src/agent", "src/cluster", "src/lib")
 CPP = ("src", "sim", "fuzz", "bench/*.cc")
 
@@ -77,6 +83,7 @@ USES = {"s3": S3, "frameworks": FRAMEWORKS, **dict.fromkeys(("azurite", "sftp", 
 # And what only its long forms use.
 LONG_USES = {"drivers": _download("drivers"), "programs": _download("postgres"), "workload_images": OTHER_IMAGES,
              "other_images": OTHER_IMAGES,
+             "virtual": dataclasses.replace(_download("virtual", privileges=ROOT), packages=("run", "test", "image", "emulators")),
              "old_release": dataclasses.replace(_download("release", "python3", "tests/releases/old_release.py"), pool=COMPUTING)}
 
 # --- tests in Python -----------------------------------------------------------------------------------------------------------------
@@ -128,6 +135,14 @@ def _fresh_debian() -> Job:
     root = _download("debian", "python3", "-m", "herdtest.fresh_debian", needs=[PACKAGE], privileges=ROOT)
     job = _pytest("install", "tests/package/test_fresh_debian.py", needs=[root], PGHERD_LONG="1")
     return dataclasses.replace(job, cores=CORES, packages=(*job.packages, "lintian"))  # it compiles
+
+
+def _on_arm64() -> list[Job]:
+    image = Job("arm64", "image", ("./dev", "image", "arm64"), COMPUTING, needs=[_download("emulator")],
+                packages=("build", "libraries", "image", "emulators"), privileges=ROOT)
+    unit = _ctest("arm64", "tests", "arm64", "unit", "python3", "-m", "herdtest.emulator", needs=[image],
+                  QEMU_LD_PREFIX=os.path.abspath("build/libraries-arm64"), GTEST_FILTER="-" + ":".join(NOT_EMULATED))
+    return [dataclasses.replace(job, cores=CORES) for job in (unit, _pytest("arm64", ARM64, needs=[image], PGHERD_LONG="1"))]
 
 
 def _under_tsan(files: Sequence[str]) -> list[Job]:
@@ -202,6 +217,7 @@ def of_working_directory() -> Mapping[str, Sequence[Job]]:
         "pairs": [_drawn_pairs(seed) for seed in (1, 2, 3)],
         "install": [_fresh_debian()],
         "newest": [_whole("newest", file, PGHERD_PROGRAMS="newest") for file in real if file.startswith("tests/real/")],
+        "arm64": _on_arm64(),
         # That test leaves no file descriptor free, and UBSan needs a pipe to check a virtual call.
         "asan": [_ctest("asan", "tests", "asan", "unit", GTEST_FILTER="-LocalPostgresTest.LeavesAloneWhatItCannotLookAt")],
         "tsan": _under_tsan(["tests/real/test_gateway.py", "tests/real/test_gateway_access.py", "tests/real/test_gateway_differential.py"]),
