@@ -13,7 +13,7 @@ struct Option {
     std::string_view usual;      // the default; empty = none
     std::string_view allowed;    // "1..600" or "on|off"; empty = anything of the type
     std::string_view parameter;  // "" = the name without its first word; "-" = none
-    bool always = false;         // the default is not PostgreSQL's, so it has to be said
+    bool always = false;         // the default is not that of every PostgreSQL, so it has to be said
     std::string_view meaning;    // for people, where no parameter says it
 };
 
@@ -78,7 +78,7 @@ inline constexpr Option kOptions[] = {
      "debug5|debug4|debug3|debug2|debug1|log|notice|warning|error"},
     {"logging_log_connections", kFlag, "true", "", "", true},
     {"logging_log_disconnections", kFlag, "true", "", "", true},
-    {"logging_log_lock_waits", kFlag, "false"},
+    {"logging_log_lock_waits", kFlag, "false", "", "", true},
     {"logging_log_min_duration_statement", kNumber, "-1", "-1..2147483647"},
     {"logging_track_functions", kText, "none", "none|pl|all"},
 
@@ -122,7 +122,7 @@ inline constexpr Option kOptions[] = {
     {"optimizer_geqo_seed", kDecimal, "0.0", "0..1"},
     {"optimizer_geqo_selection_bias", kDecimal, "2.0", "1.5..2"},
     {"optimizer_geqo_threshold", kNumber, "12", "2..2147483647"},
-    {"optimizer_jit", kFlag, "true"},
+    {"optimizer_jit", kFlag, "true", "", "", true},
     {"optimizer_jit_above_cost", kDecimal, "100000.0", "-1..1e308"},
     {"optimizer_jit_inline_above_cost", kDecimal, "500000.0", "-1..1e308"},
     {"optimizer_jit_optimize_above_cost", kDecimal, "500000.0", "-1..1e308"},

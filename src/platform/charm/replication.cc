@@ -46,8 +46,8 @@ std::string settle_former_link(const Facts& facts, const SiteState& site, Change
 // The offering site makes a new link. The other one must not join it if it may have accepted writes.
 std::string settle_resumed(const Facts& facts, const Relation& relation, Changes& changes) {
     if (relation.endpoint != kReplicationOffer)
-        return "This site was the primary while the replication relation was suspended; relate the sites "
-               "again";
+        return "This site was the primary while replication was interrupted; to keep its data, remove the "
+               "relation and let this site offer a new one";
     const auto secret = facts.secrets.find(link_secret(relation));
     if (secret == facts.secrets.end()) {
         changes.questions.insert({Question::About::secret, link_secret(relation)});
@@ -60,12 +60,14 @@ std::string settle_resumed(const Facts& facts, const Relation& relation, Changes
     return {};
 }
 
+// For a site without a link. A new offer suffices, because a failed hook forgets that it has ended the link.
 const Relation* resumed_relation(const Facts& facts) {
     const Bag& known = facts.peers->own;
-    if (!known.contains(kEndedLink) || value_in(known, kEndedLink) != value_in(known, kRelatedLink))
-        return nullptr;
     const auto found = std::ranges::find(facts.relations, value_in(known, kLinkedRelation), &Relation::key);
-    return found == facts.relations.end() ? nullptr : &*found;
+    if (found == facts.relations.end()) return nullptr;
+    const std::string last = value_in(known, kRelatedLink);
+    const bool is_offered_anew = found->endpoint == kReplication && text_in(offered_data(*found), "link") != last;
+    return is_offered_anew || value_in(known, kEndedLink) == last ? &*found : nullptr;
 }
 
 // The action `create-replication` has made the secret.

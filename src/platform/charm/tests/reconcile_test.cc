@@ -158,6 +158,8 @@ std::string describe(const Changes& changes) {
     }
     if (!changes.watch.empty()) out += fmt::format("watch {}\n", changes.watch);
     if (!changes.configuration.empty()) out += fmt::format("configure {}\n", to_text(changes.configuration));
+    if (const auto& request = changes.site_request)
+        out += fmt::format("request {} {}\n", request->method, request->path);
     for (const NewSecret& secret : changes.secrets) {
         out += fmt::format("add the secret {} with", secret.label);
         for (const auto& [key, value] : secret.content) out += " " + key;
