@@ -39,6 +39,19 @@ def test_the_check_names_changes_to_built_in_objects_and_libraries_that_the_clus
         source.sql("alter role reader reset all", "alter role app reset session_preload_libraries", "revoke readers from pg_monitor")
 
 
+def test_an_empty_list_of_libraries_stays_empty(both_sides):
+    """PostgreSQL would read '' as a library without a name, and refuse each login."""
+    source, herd = both_sides
+    source.sql("alter role app set session_preload_libraries from current", "alter database shop set local_preload_libraries from current")
+    try:
+        superuser_import(source, herd)
+        herd.ctl("import", "--cutover", "--force")
+        settings = "select entry from pg_db_role_setting, unnest(setconfig) entry where entry ~ 'preload' order by 1"
+        assert herd.sql(settings, database="shop").split() == ["local_preload_libraries=", "session_preload_libraries="]
+    finally:
+        source.sql("alter role app reset session_preload_libraries", database="postgres")
+
+
 def test_the_check_names_changes_to_the_access_to_an_extensions_objects(both_sides):
     source, herd = both_sides
     source.sql("create extension pg_trgm", "alter function show_limit security definer", "create extension pg_buffercache",

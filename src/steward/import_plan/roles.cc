@@ -71,7 +71,7 @@ std::string grant_privilege(const std::string& role, const std::string& privileg
 }
 
 std::string alter_setting(const std::string& role, const std::string& setting) {
-    return fmt::format("ALTER ROLE {} {}", quote_identifier(role), set_clause(setting));
+    return with_setting("ALTER ROLE " + quote_identifier(role), setting);
 }
 
 class RolePlanner {

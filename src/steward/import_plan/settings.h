@@ -2,13 +2,14 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 namespace pgherd::importing {
 
 std::string setting_name(const std::string& entry);
 
-// The end of an ALTER ROLE or ALTER DATABASE.
-std::string set_clause(const std::string& entry);
+// Completes `alter`, such as "ALTER ROLE app", so that it sets the entry.
+std::string with_setting(std::string_view alter, const std::string& entry);
 
 // A statement that fails if the entry names a library that the server lacks, since each login would fail
 // then. Empty for other entries.

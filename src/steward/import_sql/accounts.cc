@@ -102,9 +102,8 @@ Async<void> read_usable_settings(Session& source, Session& cluster, RoleFacts& f
         const std::string entry = all.at(row, "setting");
         const auto [trial, is_new] = usable.try_emplace(entry, is_utf8(entry));
         if (is_new && trial->second && !entry.starts_with("role=")) {
-            trial->second = (co_await cluster.run(fmt::format("BEGIN; {} ALTER ROLE CURRENT_USER {}",
-                                                              library_check(entry), set_clause(entry))))
-                                .has_value();
+            const std::string alter = with_setting("ALTER ROLE CURRENT_USER", entry);
+            trial->second = (co_await cluster.run("BEGIN; " + library_check(entry) + alter)).has_value();
             PGHERD_CO_CHECK(co_await cluster.run("ROLLBACK"));
         }
         if (const auto role = facts.source.find(all.at(row, "rolname"));

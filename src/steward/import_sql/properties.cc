@@ -92,7 +92,7 @@ Async<void> add_search_paths(Session& source, const Exclusions& excluded, Additi
         const std::string name = functions.at(row, "name");
         const std::string id = "1255 " + functions.at(row, "oid");
         const std::string lend =
-            fmt::format("ALTER FUNCTION {} {}", name, set_clause("search_path=" + functions.at(row, "path")));
+            with_setting("ALTER FUNCTION " + name, "search_path=" + functions.at(row, "path"));
         const std::string take_back = fmt::format("ALTER FUNCTION {} RESET search_path", name);
         additions.push_back({"LENT PATH", name, Stage::before_rows, lend, take_back, id});
         additions.push_back({"OWN PATH", name, Stage::sealing, take_back, lend, id});
@@ -147,7 +147,7 @@ Async<void> add_database(Session& source, const std::string& staging, Additions&
         additions.push_back(
             {"SETTING",
              fmt::format("{} of {}the database", name, role.empty() ? "" : "role " + role + " in "),
-             Stage::sealing, library_check(entry) + alter + " " + set_clause(entry),
+             Stage::sealing, library_check(entry) + with_setting(alter, entry),
              alter + " RESET " + quote_identifier(name)});
     }
     co_return Status{};

@@ -25,10 +25,10 @@ std::string gains(const RolePlan& plan) {
 }
 
 TEST(Roles, ASettingStaysText) {
-    EXPECT_EQ(set_clause("app.x=it's, a=b"), R"(SET "app.x" = 'it''s, a=b')");
-    EXPECT_EQ(set_clause(R"(search_path="$user", public, "a, ""b""")"),
-              R"(SET "search_path" = '$user', 'public', 'a, "b"')");
-    EXPECT_EQ(set_clause(R"(search_path="")"), R"(SET "search_path" = '')");
+    EXPECT_EQ(with_setting("ALTER", "app.x=it's, a=b"), R"(ALTER SET "app.x" = 'it''s, a=b')");
+    EXPECT_EQ(with_setting("ALTER", R"(search_path="$user", public, "a, ""b""")"),
+              R"(ALTER SET "search_path" = '$user', 'public', 'a, "b"')");
+    EXPECT_EQ(with_setting("ALTER", R"(search_path="")"), R"(ALTER SET "search_path" = '')");
 }
 
 TEST(Roles, NewSuperusersAreNamed) {
