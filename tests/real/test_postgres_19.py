@@ -34,3 +34,18 @@ def test_a_cluster_of_18_is_upgraded_under_writes_and_then_fails_over_and_restor
 def test_the_rehearsal_warns_of_a_lock_limit_that_would_be_halved():
     with backed_up.cluster(parameters={"max_locks_per_transaction": 256}) as herd:
         assert "half as many locks" in upgrade(herd, "--check")
+
+
+@pytest.mark.programs(postgres=19, pgbackrest="newest")
+def test_the_slot_for_conflict_detection_moves_with_the_primary():
+    def holders():
+        query = "select count(*) from pg_replication_slots where slot_name = 'pg_conflict_detection'"
+        return [member for member in herd.ports if herd.psql(herd.dsn(members=[member]), query) == "1"]
+
+    with backed_up.cluster(members=2) as herd:
+        herd.sql("create subscription s connection 'host=127.0.0.1 port=1' publication p with (connect = false, retain_dead_tuples)")
+        wait_for("the slot", holders)
+        herd.ctl("switchover", "--force")
+        leader = herd.wait_healthy()
+        wait_for("the slot on the new primary", lambda: leader in holders())
+        assert holders() == [leader]

@@ -19,9 +19,9 @@ def changes(member, slot="cdc"):
     return [row.rsplit(":", 1)[1] for row in rows]
 
 
-def test_a_logical_slot_survives_a_failover():
+def test_a_logical_slot_survives_a_failover(wal_level="logical"):
     cluster = Cluster(lease=SHORT_LEASE, store="sqlite", names=("a", "b"),
-                      dcs={"slots": {"cdc": SLOT}, "postgresql": {"parameters": {"wal_level": "logical"}}})
+                      dcs={"slots": {"cdc": SLOT}, "postgresql": {"parameters": {"wal_level": wal_level}}})
     try:
         cluster.start()
         leader = cluster.wait_healthy()
@@ -56,6 +56,11 @@ def test_a_logical_slot_survives_a_failover():
         raise AssertionError(f"{error}\n{cluster.story()}") from None
     finally:
         cluster.close()
+
+
+@pytest.mark.programs(postgres=19)
+def test_postgres_19_needs_only_wal_level_replica_for_that():
+    test_a_logical_slot_survives_a_failover("replica")
 
 
 def slot(member, name, column="confirmed_flush_lsn"):
@@ -153,6 +158,20 @@ def test_switchovers_there_and_back_carry_the_last_position(cluster, tmp_path):
         stream.kill()
     first.sql("INSERT INTO t VALUES (4)")
     assert changes(first) == ["4"]
+
+
+def test_a_consumer_that_has_stopped_reading_does_not_hold_up_a_stop(cluster):
+    leader = cluster.wait_healthy()
+    stream = receiver(leader, "cdc", os.devnull)
+    try:
+        wait_for("the consumer", lambda: slot(leader, "cdc", "active") == "t")
+        stream.send_signal(signal.SIGSTOP)
+        leader.sql("SELECT pg_logical_emit_message(true, 'p', repeat('x', 1000)) FROM generate_series(1, 20000)")
+        wait_for("a full socket", lambda: leader.sql("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'WalSenderWriteData'"))
+        switch_over(cluster, cluster.standbys()[0])
+    finally:
+        stream.kill()
+    assert "stop-immediate" not in leader.log(10_000)
 
 
 @pytest.mark.long

@@ -12,6 +12,8 @@ constexpr Duration kConsumersConfirm = std::chrono::seconds(2);
 // Later than the consumers, who may be all that holds the standbys up.
 constexpr Duration kStandbysFollow = std::chrono::seconds(3);
 constexpr Duration kStandbysConfirm = std::chrono::seconds(1);
+// A sender whose peer does not read blocks on its last message, until it gets the signal again.
+constexpr Duration kSenderExits = std::chrono::seconds(1);
 constexpr Duration kOneArchivedFile = std::chrono::seconds(2);
 constexpr Duration kAllArchivedFiles = std::chrono::seconds(5);
 constexpr Duration kUnhurriedArchiving = std::chrono::seconds(10);
@@ -58,9 +60,10 @@ ShutdownStep ShutdownWatch::look(Instant now, std::optional<ControlState> contro
         const Instant due =
             written_ ? *written_ + kStandbysConfirm
                      : begun_ + (is_among(sender, plan_.standbys) ? kStandbysFollow : kConsumersConfirm);
-        if (now < due || is_awaited(sender, one_has_everything) || is_among(sender, ended_)) continue;
+        if (now < due || is_awaited(sender, one_has_everything)) continue;
+        if (ended_.contains(sender) && now < ended_.at(sender) + kSenderExits) continue;
         step.senders.push_back(sender);
-        ended_.push_back(sender);
+        ended_[sender] = now;
     }
     const std::vector<pid_t> archivers = of_kind(processes, ProcessKind::archiver);
     if (written_ && senders.empty() && !archivers.empty() && archiver_is_late(now, *written_))

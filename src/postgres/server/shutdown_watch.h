@@ -5,6 +5,7 @@
 // that may take over has it. All else gets a few seconds. The checkpoint itself is never cut short.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -44,7 +45,7 @@ class ShutdownWatch {
     ShutdownPlan plan_;
     Instant begun_;
     std::optional<Instant> written_;  // the shutdown checkpoint
-    std::vector<pid_t> ended_;
+    std::map<pid_t, Instant> ended_;
     std::string archived_;
     Instant archived_at_;
 };

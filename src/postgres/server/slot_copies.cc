@@ -87,9 +87,21 @@ Status install_slot(const Identity& identity, const std::string& directory, std:
     return sync_parent(directory);
 }
 
+// A primary keeps this slot for subscriptions with retain_dead_tuples. Nothing advances or can drop it on a
+// standby, where it would hold back the new primary's vacuum for ever.
+Status remove_conflict_detection_slot(const std::string& data_dir) {
+    const std::string directory = slot_directory(data_dir, "pg_conflict_detection");
+    std::error_code error;
+    if (exists(directory)) std::filesystem::rename(directory, directory + ".tmp", error);
+    if (error) return fail(fmt::format("cannot rename {}: {}", directory, error.message()));
+    return {};
+}
+
 // With these settings PostgreSQL would refuse to start.
-Status check_settings_for(Parameters settings, std::size_t slots) {
-    if (settings["wal_level"] != "logical") return fail(ErrorCode::invalid, "wal_level is not logical");
+Status check_settings_for(const RenderInput& input, std::size_t slots) {
+    Parameters settings = command_line(input);
+    if (settings["wal_level"] != "logical" && input.major < 19)
+        return fail(ErrorCode::invalid, "wal_level is not logical");
     if (std::cmp_greater(slots, parse_int(settings["max_replication_slots"]).value_or(0)))
         return fail(ErrorCode::invalid, fmt::format("max_replication_slots is less than {}", slots));
     return {};
@@ -140,7 +152,7 @@ Async<std::vector<Slots::Copy>> Slots::plan_copies(Connection& source, std::vect
             if (map.starts_with("map-") && !map.contains('/'))
                 copy.needs.push_back("pg_logical/mappings/" + map);
         if (!exists(slot_directory(data_dir, name))) ++slots;
-        PGHERD_CO_CHECK(check_settings_for(command_line(configuration_.render_input()), slots));
+        PGHERD_CO_CHECK(check_settings_for(configuration_.render_input(), slots));
         copies.push_back(std::move(copy));
     }
     co_return copies;
@@ -192,9 +204,13 @@ asio::awaitable<void> Slots::before_start(StartSpec spec) {
     compare_due_ = true;
     last_seen_.clear();
 
-    std::vector<std::string> names = permanent();
-    if (!spec.standby || names.empty()) co_return;
+    if (!spec.standby) co_return;
     const std::string& data_dir = host_.data_dir();
+    if (configuration_.render_input().major >= 19)
+        if (const auto removed = remove_conflict_detection_slot(data_dir); !removed)
+            runtime_.log().warning("logical-slots", removed.error().message);
+    std::vector<std::string> names = permanent();
+    if (names.empty()) co_return;
     Status done;
     for (const std::string& name : slots_on_disk(data_dir))
         if (const auto file = read_slot_file(data_dir, name); file && done)

@@ -44,7 +44,8 @@ SELECT json_build_object(
   'ignore_checksum_failure', 'archive_mode', 'data_checksums', 'block_size', 'segment_size']) name),
  'xid', (SELECT json_build_object('name', name, 'age', xid) FROM databases WHERE NOT invalid ORDER BY xid DESC LIMIT 1),
  'multixact', (SELECT json_build_object('name', name, 'age', multixact) FROM databases WHERE NOT invalid ORDER BY multixact DESC LIMIT 1),
- 'multixact_member_files', (SELECT count(*) FROM pg_ls_dir('pg_multixact/members', true, false)),
+ 'multixact_member_files', (SELECT count(*) FROM pg_ls_dir('pg_multixact/members', true, false)
+   WHERE current_setting('server_version_num')::int < 190000),
  'holders', (SELECT json_agg(h) FROM (SELECT * FROM holders WHERE age >= 100000 OR seconds >= 60 ORDER BY age DESC LIMIT 3) h),
  'synchronous_commit', (SELECT CASE WHEN right(sourcefile, 20) <> 'postgresql.auto.conf' THEN setting END
   FROM pg_show_all_file_settings() WHERE lower(name) = 'synchronous_commit' ORDER BY seqno DESC LIMIT 1),

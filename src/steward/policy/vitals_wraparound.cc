@@ -14,7 +14,8 @@ constexpr std::int64_t kAgeThatStopsWrites = (std::int64_t{1} << 31) - 1 - 3 * k
 constexpr std::int64_t kAgeOfFailure = kAgeThatStopsWrites - 100 * kMillion;
 constexpr std::int64_t kAgeOfWarning = 1000 * kMillion;
 constexpr std::int64_t kDefaultFreezeAge = 200 * kMillion;
-// pg_multixact/members has 2^32 slots, 52352 in each file. Autovacuum starts to free them at one half.
+// Before PostgreSQL 19, pg_multixact/members has 2^32 slots, 52352 in each file. Autovacuum starts to free
+// them at one half.
 constexpr std::int64_t kMemberFilesLimit = 82040;
 constexpr std::int64_t kForgottenPreparedSeconds = 3600;
 

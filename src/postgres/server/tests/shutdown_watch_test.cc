@@ -27,7 +27,8 @@ TEST(ShutdownWatch, EndsConsumersFirstAndNeverTheSuccessorsSender) {
     const std::vector all{kMemberOne, kMemberTwo, kForeignStandby, kConsumer};
     EXPECT_EQ(watch.look(at(1s), kBefore, all, "").senders, Pids{});
     EXPECT_EQ(watch.look(at(2s), kBefore, all, "").senders, Pids{4});
-    EXPECT_EQ(watch.look(at(3s), kBefore, all, "").senders, (Pids{2, 3}));
+    EXPECT_EQ(watch.look(at(2500ms), kBefore, all, "").senders, Pids{});
+    EXPECT_EQ(watch.look(at(3s), kBefore, all, "").senders, (Pids{2, 3, 4}));
     EXPECT_EQ(watch.look(at(4s), kAfter, {kMemberOne}, "").senders, Pids{});
     const ShutdownStep late = watch.look(at(50s), kAfter, {kMemberOne, kArchiver}, "");
     EXPECT_EQ(late.senders, Pids{});
