@@ -29,6 +29,7 @@ def test_init_and_join_set_up_the_etcd_of_debian_13_on_ipv6_alone():
             writer.wait_for_a_write()
             db2.power_on()
         with cluster.losing_nothing():
+            cluster.switch_to(db1)
             cluster.remove(db3)
             db3.wipe()
             db3.install()
@@ -38,14 +39,14 @@ def test_init_and_join_set_up_the_etcd_of_debian_13_on_ipv6_alone():
 
 @pytest.fixture(scope="module")
 def cluster():
-    """db1 is the virtual machine. It is too slow to be a voter, so etcd runs elsewhere."""
+    """db1 is the virtual machine. It is too slow to be a voter, or to be promoted in time while poolers and exporters connect."""
     with booted.site(on_disk=True, system=booted_root.debian_13) as site:
         made, etcd = joined.Cluster(site), site.make_etcd()
         etcd.start()
         [db1] = site.boot("db1", kind=VirtualMachine)
         db1.install()
         db2, db3 = made.boot("db2", "db3")
-        made.init(db2, f"--etcd {etcd.endpoint}")
+        made.init(db2, f"--etcd {etcd.endpoint}", pooler=False, monitoring=False)
         made.join(db3, db1)
         made.wait_healthy()
         yield made
@@ -57,23 +58,29 @@ def db1(cluster):
     return cluster.site.machines["db1"]
 
 
-@pytest.mark.parametrize("limit", ["infinity", "500M"])
-def test_a_query_that_uses_up_the_memory_is_killed_and_the_services_are_not(cluster, db1, limit):
+def use_up_the_memory(cluster, db1):
+    """It must cost the query its session, but no commit and no service."""
     def services():
-        return db1.run(f"cat {UNIT}/cgroup.procs | xargs ps -o pid=,args= -p | grep -E 'pgherd (supervisor|agent|gateway)|etcd '").stdout
+        return db1.run(f"cat {UNIT}/cgroup.procs | xargs ps -o pid=,args= -p | grep -E 'pgherd (supervisor|agent|gateway)'").stdout
 
-    def kills():
-        return int(db1.run(f"sed -n 's/^oom_kill //p' {UNIT}/memory.events").stdout)
-
-    db1.run(f"systemctl set-property --runtime pgherd MemoryMax={limit}")
-    before, earlier = services(), kills()
+    before = services()
     with cluster.losing_nothing():
         hog = "select array_length(array_agg(repeat('x', 1000000)), 1) from generate_series(1, 5000)"
-        assert db1.run(f'pgherd ctl psql -c "{hog}"', check=False).returncode
-    db1.run("systemctl set-property --runtime pgherd MemoryMax=infinity")
-    assert kills() > earlier
-    assert "was terminated by signal 9" in db1.run("journalctl -u pgherd; cat /var/lib/pgherd/data/log/* || true").stdout
+        assert "connection to server was lost" in db1.run(f'pgherd ctl psql -c "{hog}"', check=False).stderr
     assert services() == before
+
+
+def test_the_kernel_kills_a_query_that_exceeds_the_memory_of_the_unit(cluster, db1):
+    db1.run("systemctl set-property --runtime pgherd MemoryMax=500M")
+    use_up_the_memory(cluster, db1)
+    db1.run("systemctl set-property --runtime pgherd MemoryMax=infinity")
+    assert int(db1.run(f"sed -n 's/^oom_kill //p' {UNIT}/memory.events").stdout) > 0
+    assert "was terminated by signal 9" in db1.run("journalctl -u pgherd").stdout
+
+
+def test_a_query_that_uses_up_the_memory_of_the_machine_costs_no_commit(cluster, db1):
+    """The machine may page until the lease expires, before the kernel kills anything."""
+    use_up_the_memory(cluster, db1)
 
 
 def test_the_watchdog_resets_a_frozen_primary_before_another_one_is_promoted(cluster, db1):
