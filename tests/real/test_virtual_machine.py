@@ -88,7 +88,7 @@ def test_the_watchdog_resets_a_frozen_primary_before_another_one_is_promoted(clu
         return cluster.site.psql(dsns[machine], "select pg_is_in_recovery()") == "f"
 
     dsns = {machine: cluster.dsn(5432, [machine]) for machine in cluster.machines if machine is not db1}
-    db1.run(WATCHDOG)
+    db1.run(WATCHDOG + "sync")
     cluster.switch_to(db1)
     assert db1.run("cat /sys/class/watchdog/watchdog0/state").stdout == "active\n"
     with cluster.losing_nothing():
