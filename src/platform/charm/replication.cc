@@ -13,10 +13,14 @@ namespace pgherd::charm {
 namespace {
 
 constexpr std::size_t kLongestOwnSiteName = 38;
-// In the peer data: the relation that has carried a link, and the link that this site has removed because its
-// relation was gone. A suspended relation looks like a removed one, and returns with its former data.
-constexpr const char* kLinkedRelation = "replication-relation";
+// In the peer data: the link that this site has removed because its relation was gone. A suspended relation
+// looks like a removed one, and returns with its former data.
 constexpr const char* kEndedLink = "replication-ended";
+
+// In the peer data: the last relation of that endpoint that has carried a link.
+std::string linked_relation_key(const Relation& relation) {
+    return relation.endpoint + "-relation";
+}
 
 bool is_replication(const Relation& relation) {
     return relation.endpoint == kReplicationOffer || relation.endpoint == kReplication;
@@ -63,11 +67,13 @@ std::string settle_resumed(const Facts& facts, const Relation& relation, Changes
 // For a site without a link. A new offer suffices, because a failed hook forgets that it has ended the link.
 const Relation* resumed_relation(const Facts& facts) {
     const Bag& known = facts.peers->own;
-    const auto found = std::ranges::find(facts.relations, value_in(known, kLinkedRelation), &Relation::key);
-    if (found == facts.relations.end()) return nullptr;
     const std::string last = value_in(known, kRelatedLink);
-    const bool is_offered_anew = found->endpoint == kReplication && text_in(offered_data(*found), "link") != last;
-    return is_offered_anew || value_in(known, kEndedLink) == last ? &*found : nullptr;
+    const auto found = std::ranges::find_if(facts.relations, [&](const Relation& relation) {
+        if (value_in(known, linked_relation_key(relation)) != relation.key()) return false;
+        return value_in(known, kEndedLink) == last ||
+               (relation.endpoint == kReplication && text_in(offered_data(relation), "link") != last);
+    });
+    return found == facts.relations.end() ? nullptr : &*found;
 }
 
 // The action `create-replication` has made the secret.
@@ -129,7 +135,7 @@ std::string settle_replication(const Facts& facts, Changes& changes) {
         return {};
     const auto site = read_site_state(facts.cluster->configuration);
     if (const Relation* relation = site ? relation_of_link(facts, site->link) : nullptr) {
-        tell(changes, *facts.peers, true, {{kRelatedLink, site->link}, {kLinkedRelation, relation->key()}});
+        tell(changes, *facts.peers, true, {{kRelatedLink, site->link}, {linked_relation_key(*relation), relation->key()}});
         share_link(facts, *relation, changes);
         tell(changes, *relation, true,
              {{"promoted-cluster-counter", site->is_primary() ? fmt::to_string(site->term.number) : ""}});
