@@ -1,4 +1,5 @@
 """Permanent logical slots: a consumer that keeps no position of its own goes on where it was when the primary changes."""
+import contextlib
 import os
 import signal
 import subprocess
@@ -19,9 +20,9 @@ def changes(member, slot="cdc"):
     return [row.rsplit(":", 1)[1] for row in rows]
 
 
-def test_a_logical_slot_survives_a_failover(wal_level="logical"):
+def test_a_logical_slot_survives_a_failover():
     cluster = Cluster(lease=SHORT_LEASE, store="sqlite", names=("a", "b"),
-                      dcs={"slots": {"cdc": SLOT}, "postgresql": {"parameters": {"wal_level": wal_level}}})
+                      dcs={"slots": {"cdc": SLOT}, "postgresql": {"parameters": {"wal_level": "logical"}}})
     try:
         cluster.start()
         leader = cluster.wait_healthy()
@@ -59,8 +60,11 @@ def test_a_logical_slot_survives_a_failover(wal_level="logical"):
 
 
 @pytest.mark.programs(postgres=19)
-def test_postgres_19_needs_only_wal_level_replica_for_that():
-    test_a_logical_slot_survives_a_failover("replica")
+def test_postgres_19_gets_no_permanent_slot_at_wal_level_replica():
+    with contextlib.closing(Cluster(store="sqlite", names=("a",), dcs={"slots": {"cdc": SLOT}})) as cluster:
+        leader = cluster.start().wait_leader()
+        wait_for("the refusal", lambda: "requires wal_level = logical" in trouble(leader) + leader.log(), 30)
+        assert slot(leader, "cdc") == ""
 
 
 def slot(member, name, column="confirmed_flush_lsn"):

@@ -24,6 +24,12 @@ constexpr Duration kBetweenComparisons = std::chrono::seconds(10);
 // An advance reads the WAL that it passes, and counts only when it ends. So it goes in steps of this size.
 constexpr std::uint64_t kLongestAdvance = std::uint64_t{256} << 20;
 
+// PostgreSQL 19 creates logical slots at wal_level replica too. It then invalidates them and their copies
+// when a recovery replays an earlier end of logical decoding.
+constexpr std::string_view kRequireLogicalLevel =
+    "DO $$BEGIN IF current_setting('wal_level') <> 'logical' THEN "
+    "RAISE 'a permanent logical slot requires wal_level = logical'; END IF; END$$; ";
+
 bool is_as_specified(const SlotState& slot, const SlotSpec& spec) {
     return slot.logical && slot.database == spec.database && slot.plugin == spec.plugin;
 }
@@ -109,7 +115,7 @@ Async<void> Slots::keep_original(std::string name, SlotSpec spec) {
         matched_[name] = spec;
         co_return Status{};
     }
-    std::string statements;
+    std::string statements(observer_.answer().server_version >= 190000 ? kRequireLogicalLevel : "");
     if (slot) {
         // Only a change of the configuration is a reason to drop it. Any other slot is somebody else's.
         if (!matched_.contains(name) || !is_as_specified(*slot, matched_[name]) || slot->active)
@@ -117,7 +123,7 @@ Async<void> Slots::keep_original(std::string name, SlotSpec spec) {
                            "a slot with this name has a different type, database or plugin; correct the "
                            "configuration, or stop its consumer and drop the slot");
         // A misspelt database or plugin fails before anything is dropped.
-        statements = fmt::format("LOAD {}; {}; ", quote_literal(spec.plugin), drop_statement(name));
+        statements += fmt::format("LOAD {}; {}; ", quote_literal(spec.plugin), drop_statement(name));
     }
     // It is noted first, so that a crash cannot hide it.
     std::set<std::string> missed = noted(kMissedSlots);

@@ -98,10 +98,8 @@ Status remove_conflict_detection_slot(const std::string& data_dir) {
 }
 
 // With these settings PostgreSQL would refuse to start.
-Status check_settings_for(const RenderInput& input, std::size_t slots) {
-    Parameters settings = command_line(input);
-    if (settings["wal_level"] != "logical" && input.major < 19)
-        return fail(ErrorCode::invalid, "wal_level is not logical");
+Status check_settings_for(Parameters settings, std::size_t slots) {
+    if (settings["wal_level"] != "logical") return fail(ErrorCode::invalid, "wal_level is not logical");
     if (std::cmp_greater(slots, parse_int(settings["max_replication_slots"]).value_or(0)))
         return fail(ErrorCode::invalid, fmt::format("max_replication_slots is less than {}", slots));
     return {};
@@ -152,7 +150,7 @@ Async<std::vector<Slots::Copy>> Slots::plan_copies(Connection& source, std::vect
             if (map.starts_with("map-") && !map.contains('/'))
                 copy.needs.push_back("pg_logical/mappings/" + map);
         if (!exists(slot_directory(data_dir, name))) ++slots;
-        PGHERD_CO_CHECK(check_settings_for(configuration_.render_input(), slots));
+        PGHERD_CO_CHECK(check_settings_for(command_line(configuration_.render_input()), slots));
         copies.push_back(std::move(copy));
     }
     co_return copies;
