@@ -16,7 +16,7 @@ pytestmark = pytest.mark.long
 def shell(tmp_path):
     with tarfile.open(workload_images.file("arm64")) as image:
         image.extractall(tmp_path)
-    (tmp_path / "root").mkdir(mode=0o755)
+    (tmp_path / "root/dev").mkdir(parents=True)
     for layer in json.loads((tmp_path / "manifest.json").read_text())[0]["Layers"]:
         subprocess.run(["tar", "--extract", "--numeric-owner", "--file", layer, "--directory", "root"], cwd=tmp_path, check=True)
     with emulator.arm64(), fresh_debian(str(tmp_path / "root")) as system:
