@@ -39,8 +39,9 @@ class VirtualMachine(Machine):
         self._power.callback(self.host.net.remove, self.host)
         subprocess.run(["ip", "-n", self.host.namespace, "-batch", "-"], input=_WIRE, text=True, check=True)
         [kernel], [initrd] = (list(self._system.glob(f"boot/{name}-*")) for name in ("vmlinuz", "initrd.img"))
-        qemu = ["qemu-system-x86_64", "-nodefaults", "-display", "none", "-serial", "stdio", "-no-reboot", "-smp", "2", "-m", str(MEMORY_MB),
-                "-kernel", str(kernel), "-initrd", str(initrd), "-append", "root=/dev/vda rw console=ttyS0 quiet net.ifnames=0",
+        qemu = ["qemu-system-x86_64", "-nodefaults", "-display", "none", "-serial", "stdio", "-no-reboot",
+                "-smp", "2", "-m", str(MEMORY_MB), "-kernel", str(kernel), "-initrd", str(initrd),
+                "-append", "root=/dev/vda rw console=ttyS0 quiet net.ifnames=0",
                 "-drive", "file=image,format=raw,if=virtio", "-nic", "tap,ifname=tap0,script=no,downscript=no,model=virtio-net-pci"]
         with open(self._folder / "console", "ab") as console:
             self._host_process = subprocess.Popen(self.host.command(qemu), cwd=self._folder, stdin=subprocess.DEVNULL, stdout=console,

@@ -135,7 +135,8 @@ std::string settle_replication(const Facts& facts, Changes& changes) {
         return {};
     const auto site = read_site_state(facts.cluster->configuration);
     if (const Relation* relation = site ? relation_of_link(facts, site->link) : nullptr) {
-        tell(changes, *facts.peers, true, {{kRelatedLink, site->link}, {linked_relation_key(*relation), relation->key()}});
+        tell(changes, *facts.peers, true,
+             {{kRelatedLink, site->link}, {linked_relation_key(*relation), relation->key()}});
         share_link(facts, *relation, changes);
         tell(changes, *relation, true,
              {{"promoted-cluster-counter", site->is_primary() ? fmt::to_string(site->term.number) : ""}});

@@ -43,8 +43,8 @@ std::string with_setting(std::string_view alter, const std::string& entry) {
     const std::string value = entry.substr(entry.find('=') + 1);
     // Here '' would be a library without a name, with which each login fails.
     if (value.empty() && name.ends_with("_preload_libraries"))
-        return fmt::format("SELECT set_config({}, '', false); {} SET {} FROM CURRENT", quote_literal(name), alter,
-                           quote_identifier(name));
+        return fmt::format("SELECT set_config({}, '', false); {} SET {} FROM CURRENT", quote_literal(name),
+                           alter, quote_identifier(name));
     std::vector<std::string> values =
         std::ranges::count(kQuotedLists, name) > 0 ? list_items(value) : std::vector{value};
     for (std::string& one : values) one = quote_literal(one);
