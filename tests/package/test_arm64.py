@@ -44,4 +44,3 @@ def test_a_cluster_switches_over_and_restores_a_backup(shell):
     shell("pgherd ctl restore --force --to before_the_mistake")
     assert sql("select min(name), count(*) from orders") == "Käse|1000"
     wait_for("ctl status without trouble", lambda: shell("pgherd ctl status"), 300)
-    shell("pgherd down --purge")
