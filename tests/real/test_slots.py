@@ -301,6 +301,37 @@ def test_the_only_standby_of_a_strict_cluster_is_not_restarted_and_a_slot_that_i
         cluster.close()
 
 
+def test_an_invalidated_slot_is_reported_by_each_later_primary_until_it_is_dropped():
+    parameters = {"wal_level": "logical", "max_slot_wal_keep_size": "32MB", "wal_keep_size": "0"}
+    dcs = {"slots": {"cdc": SLOT}, "postgresql": {"parameters": parameters}}
+    with contextlib.closing(Cluster(lease=SHORT_LEASE, names=("a", "b"), dcs=dcs)) as cluster:
+        first = wait_everywhere(cluster.start(), "cdc")
+        second, = cluster.standbys()
+
+        def published():
+            return cluster.etcd.record(f"/service/{cluster.scope}/status").get("broken_slots")
+
+        def outrun():
+            end = first.sql("SELECT pg_create_restore_point('filler'), pg_switch_wal()").split("|")[1]
+            wait_for("the standby", lambda: second.sql(f"SELECT pg_last_wal_replay_lsn() >= '{end}'") == "t")
+            first.sql("CHECKPOINT")
+            return slot(first, "cdc", "wal_status") == "lost"
+
+        wait_for("the invalidation", outrun, 30)
+        wait_for("the report", lambda: "has invalidated" in trouble(first), 30)
+        wait_for("the mark in the store", published, 30)
+        second.sql("SELECT pg_drop_replication_slot('cdc')")
+
+        switch_over(cluster, second)
+        wait_for("the report of the primary that has no copy", lambda: slot(second, "cdc") and "missed changes" in trouble(second), 30)
+        wait_everywhere(cluster, "cdc", "wal_status", "reserved")
+        wait_for("the mark in the store", published, 30)
+        switch_over(cluster, first)
+        wait_for("the report of the primary that has a copy", lambda: "missed changes" in trouble(first), 30)
+        first.sql("SELECT pg_drop_replication_slot('cdc')")
+        wait_for("the end of the report", lambda: slot(first, "cdc") and not trouble(first) and not published(), 30)
+
+
 @pytest.mark.long
 @pytest.mark.programs(postgres="newest")
 def test_consumers_wait_for_the_source_of_a_cascade_but_not_while_it_is_down():

@@ -106,18 +106,15 @@ void SlotKeeper::keep_physical_slots(const ha::SlotInput& input) {
 
 void SlotKeeper::keep_logical_slots() {
     std::map<std::string, Lsn> told = leaders_positions();
-    std::map<std::string, Lsn> positions;
+    const std::vector<std::string>& broken = mirror_.view()->status.broken_slots;
     std::map<std::string, LogicalSlot> wanted;
-    for (const auto& [name, spec] : state_.seen.config.slots) {
-        if (!spec.logical) continue;
-        positions[name] = told[name];
-        wanted[name] = {spec, told[name]};
-    }
+    for (const auto& [name, spec] : state_.seen.config.slots)
+        if (spec.logical) wanted[name] = {spec, told[name], std::ranges::count(broken, name) > 0};
     const bool primary = instance_.state().primary();
-    if (!is_due(logical_slots_kept_) && positions == logical_slots_ && primary == kept_as_primary_) return;
-    const bool made =
-        primary && std::ranges::any_of(positions, [](const auto& slot) { return !slot.second.valid(); });
-    logical_slots_ = std::move(positions);
+    if (!is_due(logical_slots_kept_) && wanted == logical_slots_ && primary == kept_as_primary_) return;
+    const bool made = primary && std::ranges::any_of(
+                                     wanted, [](const auto& slot) { return !slot.second.confirmed.valid(); });
+    logical_slots_ = wanted;
     logical_slots_kept_ = clock_.now();
     kept_as_primary_ = primary;
     instance_.port().keep_logical_slots(std::move(wanted), scope_.bind([this, made](Status result) {

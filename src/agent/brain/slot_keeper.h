@@ -61,7 +61,7 @@ class SlotKeeper {
     std::map<std::string, Instant> slots_last_seen_;  // of members
     bool has_noted_slots_ = false;
 
-    std::map<std::string, Lsn> logical_slots_;  // the same for the logical ones
+    std::map<std::string, LogicalSlot> logical_slots_;  // the same for the logical ones
     Instant logical_slots_kept_;
     bool kept_as_primary_ = false;
     std::string logical_slots_failure_;  // that was last logged

@@ -57,6 +57,8 @@ struct StatusRecord {
     std::map<std::string, Lsn> slots;
     std::vector<std::string> retain_slots;
     std::optional<Acknowledged> acknowledged = {};  // pgherd's own key, with synchronous replication
+    // pgherd's own key: permanent logical slots whose consumers have missed changes.
+    std::vector<std::string> broken_slots = {};
 };
 
 struct HistoryLine {

@@ -21,6 +21,7 @@ struct SlotSpec {
     bool logical = false;
     std::string database;
     std::string plugin;
+    bool operator==(const SlotSpec&) const = default;
 };
 
 struct StandbyClusterSpec {

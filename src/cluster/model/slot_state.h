@@ -18,6 +18,7 @@ struct SlotState {
     bool synced = false;    // from version 17 on: on a standby nobody but PostgreSQL may advance or drop it
     bool two_phase = false;
     bool outdated = false;  // a copy that is no longer of the same kind as the slot of the leader
+    bool missed = false;    // on a primary: it works, but its consumer has missed changes
     std::optional<Lsn> restart_lsn;
     std::optional<Lsn> confirmed_flush_lsn;
     bool lost = false;        // wal_status = 'lost'

@@ -81,6 +81,8 @@ struct InstanceConfig {
 struct LogicalSlot {
     SlotSpec spec;
     Lsn confirmed;
+    bool broken = false;  // the leader has published that the subscriber has missed changes
+    bool operator==(const LogicalSlot&) const = default;
 };
 
 struct UpgradePlan {

@@ -12,8 +12,8 @@ namespace pgherd::postgres {
 
 namespace {
 
-// Files in the data directory. They name the slots that are pgherd's to drop, and those that were made anew
-// because this primary had no copy when it took over.
+// Files in the data directory. They name the slots that are pgherd's to drop, and those whose consumers had
+// missed changes when this primary took over.
 constexpr std::string_view kOwnLogicalSlots = "pgherd.logical-slots";
 constexpr std::string_view kMissedSlots = "pgherd.missed-slots";
 
@@ -47,14 +47,28 @@ void Slots::want(std::map<std::string, LogicalSlot> wanted) {
     const bool primary = promoting_ || observer_.answer().primary();
     if (!primary) inherited_.clear();
     for (const auto& [name, slot] : wanted) {
-        if (slot.confirmed.valid() && !(primary && was_primary_)) inherited_.insert(name);
+        if ((slot.confirmed.valid() || slot.broken) && !(primary && was_primary_))
+            inherited_[name] |= slot.broken;
         if (slot.confirmed != wanted_[name].confirmed) compare_due_ = true;
     }
     wanted_ = std::move(wanted);
     const auto is_unwanted = [&](const auto& entry) { return !wanted_.contains(entry.first); };
     std::erase_if(matched_, is_unwanted);
     std::erase_if(failures_, is_unwanted);
-    std::erase_if(inherited_, [&](const std::string& name) { return !wanted_.contains(name); });
+    std::erase_if(inherited_, is_unwanted);
+}
+
+std::set<std::string> Slots::missed() const {
+    return noted(kMissedSlots);
+}
+
+Status Slots::note_missed(const std::string& name, bool is_missed) const {
+    std::set<std::string> names = missed();
+    if (is_missed)
+        names.insert(name);
+    else
+        names.erase(name);
+    return note(kMissedSlots, names);
 }
 
 Async<void> Slots::keep_logical_slots() {
@@ -100,9 +114,8 @@ Async<void> Slots::drop_former_slots() {
     for (const auto& [name, wanted] : wanted_)
         if (const auto slot = observed(name); !slot || is_as_specified(*slot, wanted.spec)) own.insert(name);
     PGHERD_CO_CHECK(note(kOwnLogicalSlots, own));
-    std::set<std::string> missed = noted(kMissedSlots);
-    std::erase_if(missed, [&](const std::string& name) { return !was_primary_ || !wanted_.contains(name); });
-    PGHERD_CO_CHECK(note(kMissedSlots, missed));
+    for (const std::string& name : missed())
+        if (!was_primary_ || !wanted_.contains(name)) PGHERD_CO_CHECK(note_missed(name, false));
     for (const std::string& name : former)
         PGHERD_CO_CHECK(co_await sessions_.query(drop_statement(name), after(kSlotStatementLimit)));
     co_return Status{};
@@ -110,7 +123,10 @@ Async<void> Slots::drop_former_slots() {
 
 Async<void> Slots::keep_original(std::string name, SlotSpec spec) {
     const auto slot = observed(name);
-    if (slot) inherited_.erase(name);
+    if (const auto broken = inherited_.find(name); slot && broken != inherited_.end()) {
+        if (broken->second && !slot->lost) PGHERD_CO_CHECK(note_missed(name, true));
+        inherited_.erase(broken);
+    }
     if (slot && is_as_specified(*slot, spec)) {
         matched_[name] = spec;
         co_return Status{};
@@ -126,13 +142,12 @@ Async<void> Slots::keep_original(std::string name, SlotSpec spec) {
         statements += fmt::format("LOAD {}; {}; ", quote_literal(spec.plugin), drop_statement(name));
     }
     // It is noted first, so that a crash cannot hide it.
-    std::set<std::string> missed = noted(kMissedSlots);
-    if (inherited_.contains(name) && missed.insert(name).second) {
+    if (inherited_.contains(name) && !missed().contains(name)) {
         runtime_.log().error("logical-slot-missed",
                              fmt::format("this primary has no copy of logical slot {}, so the slot is being "
                                          "re-created and its consumer will miss changes",
                                          name));
-        PGHERD_CO_CHECK(note(kMissedSlots, missed));
+        PGHERD_CO_CHECK(note_missed(name, true));
     }
     statements += fmt::format(
         "SELECT pg_create_logical_replication_slot({0}, {1}{2}) WHERE NOT EXISTS (SELECT FROM "
@@ -142,8 +157,7 @@ Async<void> Slots::keep_original(std::string name, SlotSpec spec) {
     PGHERD_CO_TRY(const Table made, co_await sessions_.query(statements, after(kSlotStatementLimit),
                                                              {{"dbname", spec.database}}));
     if (made.rows.empty() || inherited_.erase(name) > 0) co_return Status{};
-    missed.erase(name);  // an administrator has dropped it since, and so knows
-    co_return note(kMissedSlots, missed);
+    co_return note_missed(name, false);  // an administrator has dropped it since, and so knows
 }
 
 Async<void> Slots::keep_copy(std::string name, LogicalSlot slot) {
@@ -202,10 +216,10 @@ Async<void> Slots::compare_copies() {
 
 void Slots::tell_troubles() {
     std::vector<std::string> troubles;
-    for (const std::string& name : noted(kMissedSlots))
+    for (const std::string& name : missed())
         troubles.push_back(fmt::format(
-            "Logical slot {} was re-created because this member had no copy of it when it was promoted, so "
-            "its consumer has missed changes: drop the slot, and resynchronize the consumer.",
+            "Logical slot {} was re-created after a change of the primary, or invalidated before it, so its "
+            "consumer has missed changes: drop the slot, and resynchronize the consumer.",
             name));
     for (const SlotState& slot : observed_) {
         if (wanted_.contains(slot.name) && slot.lost && was_primary_)
