@@ -301,35 +301,57 @@ def test_the_only_standby_of_a_strict_cluster_is_not_restarted_and_a_slot_that_i
         cluster.close()
 
 
-def test_an_invalidated_slot_is_reported_by_each_later_primary_until_it_is_dropped():
-    parameters = {"wal_level": "logical", "max_slot_wal_keep_size": "32MB", "wal_keep_size": "0"}
-    dcs = {"slots": {"cdc": SLOT}, "postgresql": {"parameters": parameters}}
+def broken_slots(cluster):
+    return cluster.etcd.record(f"/service/{cluster.scope}/status").get("broken_slots")
+
+
+@pytest.fixture
+def invalidated():
+    """Two members. The primary has invalidated `cdc` with a change unread, and the standby's copy is whole."""
+    def outrun():
+        end = leader.sql("SELECT pg_create_restore_point('filler'), pg_switch_wal()").split("|")[1]
+        wait_for("the standby", lambda: standby.sql(f"SELECT pg_last_wal_replay_lsn() >= '{end}'") == "t")
+        leader.sql("CHECKPOINT")
+        return slot(leader, "cdc", "wal_status") == "lost"
+
+    dcs = {"slots": {"cdc": SLOT}, "postgresql": {"parameters": {"wal_level": "logical", "wal_keep_size": "0"}}}
     with contextlib.closing(Cluster(lease=SHORT_LEASE, names=("a", "b"), dcs=dcs)) as cluster:
-        first = wait_everywhere(cluster.start(), "cdc")
-        second, = cluster.standbys()
-
-        def published():
-            return cluster.etcd.record(f"/service/{cluster.scope}/status").get("broken_slots")
-
-        def outrun():
-            end = first.sql("SELECT pg_create_restore_point('filler'), pg_switch_wal()").split("|")[1]
-            wait_for("the standby", lambda: second.sql(f"SELECT pg_last_wal_replay_lsn() >= '{end}'") == "t")
-            first.sql("CHECKPOINT")
-            return slot(first, "cdc", "wal_status") == "lost"
-
+        leader = wait_everywhere(cluster.start(), "cdc")
+        standby, = cluster.standbys()
+        leader.sql("CREATE TABLE t AS SELECT 1 AS n")
+        leader.sql("ALTER SYSTEM SET max_slot_wal_keep_size = '32MB'")
+        leader.sql("SELECT pg_reload_conf()")
         wait_for("the invalidation", outrun, 30)
-        wait_for("the report", lambda: "has invalidated" in trouble(first), 30)
-        wait_for("the mark in the store", published, 30)
-        second.sql("SELECT pg_drop_replication_slot('cdc')")
+        leader.sql("ALTER SYSTEM RESET max_slot_wal_keep_size")
+        wait_for("the report", lambda: "has invalidated" in trouble(leader) and broken_slots(cluster), 30)
+        yield cluster, leader, standby
 
-        switch_over(cluster, second)
-        wait_for("the report of the primary that has no copy", lambda: slot(second, "cdc") and "missed changes" in trouble(second), 30)
-        wait_everywhere(cluster, "cdc", "wal_status", "reserved")
-        wait_for("the mark in the store", published, 30)
-        switch_over(cluster, first)
-        wait_for("the report of the primary that has a copy", lambda: "missed changes" in trouble(first), 30)
-        first.sql("SELECT pg_drop_replication_slot('cdc')")
-        wait_for("the end of the report", lambda: slot(first, "cdc") and not trouble(first) and not published(), 30)
+
+def test_a_whole_copy_rescues_an_invalidated_slot(invalidated):
+    cluster, _, heir = invalidated
+    switch_over(cluster, heir)
+    wait_for("the end of the report", lambda: not broken_slots(cluster), 30)
+    assert (changes(heir), trouble(heir)) == (["1"], "")
+
+
+def test_a_slot_that_was_lost_is_reported_by_each_later_primary_until_it_is_dropped(invalidated):
+    cluster, first, second = invalidated
+    second.sql("SELECT pg_drop_replication_slot('cdc')")
+    switch_over(cluster, second)
+    wait_for("the report of the primary that has no copy", lambda: slot(second, "cdc") and "missed changes" in trouble(second), 30)
+    wait_everywhere(cluster, "cdc", "wal_status", "reserved")
+
+    configure(cluster, pause=True)  # so that the next primary publishes its status before it looks at the slot
+    wait_for("the pause", lambda: all(member.status().get("pause") for member in cluster.members))
+    assert second.request("POST", "/failover", {"candidate": first.name})[0] == 200
+    end = first.sql("SELECT pg_switch_wal() - '0/0'")
+    wait_for("its status", lambda: cluster.etcd.record(f"/service/{cluster.scope}/status")["optime"] >= int(end), 30)
+    assert broken_slots(cluster) == {"cdc": "recreated"}
+    configure(cluster, pause=False)
+    wait_for("the report of the primary that has a copy", lambda: "missed changes" in trouble(first), 30)
+
+    first.sql("SELECT pg_drop_replication_slot('cdc')")
+    wait_for("the end of the report", lambda: slot(first, "cdc") and not trouble(first) and not broken_slots(cluster), 30)
 
 
 @pytest.mark.long

@@ -54,15 +54,6 @@ bool has_hardly_moved(StatusRecord stored, const StatusRecord& now, const AgentS
     return write_status(stored) == write_status(now);
 }
 
-// The next primary goes on reporting them, until an administrator drops them.
-std::vector<std::string> broken_slots(const AgentState& state) {
-    std::vector<std::string> names;
-    for (const SlotState& slot : state.seen.pg.slots)
-        if (slot.logical && (slot.lost || slot.missed) && state.seen.config.slots.contains(slot.name))
-            names.push_back(slot.name);
-    return names;
-}
-
 // It never goes back, so a primary that has lost WAL cannot erase the evidence.
 std::optional<Acknowledged> acknowledged_so_far(const ClusterView& view, const PostgresState& pg) {
     if (view.sync.empty() || !pg.system_id) return std::nullopt;
@@ -288,9 +279,9 @@ void Publisher::publish_status(const AgentState& state, const std::map<std::stri
     status.optime = state.seen.pg.position;
     status.slots = slots;
     status.retain_slots = state.retained_slots;
-    status.broken_slots = broken_slots(state);
     status.acknowledged = acknowledged_so_far(*mirror_.view(), state.seen.pg);
     const StatusRecord& stored = mirror_.view()->status;
+    status.broken_slots = state.seen.pg.broken_slots.value_or(stored.broken_slots);
     std::string value = write_status(status);
     const bool can_wait = write_status(stored) != value && has_hardly_moved(stored, status, state);
     if (!can_wait || status_pace_.admits(state.seen.pg.position, clock_.now()))

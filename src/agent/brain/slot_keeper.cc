@@ -27,6 +27,10 @@ bool has_logical_slots(const DynamicConfig& config) {
     return std::ranges::any_of(config.slots, [](const auto& slot) { return slot.second.logical; });
 }
 
+bool is_logical(const DynamicConfig& config, const std::string& slot) {
+    return config.slots.contains(slot) && config.slots.at(slot).logical;
+}
+
 }  // namespace
 
 void SlotKeeper::keep(const std::map<MemberName, Lsn>& reached) {
@@ -106,22 +110,22 @@ void SlotKeeper::keep_physical_slots(const ha::SlotInput& input) {
 
 void SlotKeeper::keep_logical_slots() {
     std::map<std::string, Lsn> told = leaders_positions();
-    const std::vector<std::string>& broken = mirror_.view()->status.broken_slots;
     std::map<std::string, LogicalSlot> wanted;
     for (const auto& [name, spec] : state_.seen.config.slots)
-        if (spec.logical) wanted[name] = {spec, told[name], std::ranges::count(broken, name) > 0};
+        if (spec.logical) wanted[name] = {spec, told[name]};
+    for (const auto& [name, damage] : mirror_.view()->status.broken_slots)
+        if (wanted.contains(name)) wanted[name].damage = damage;
     const bool primary = instance_.state().primary();
     if (!is_due(logical_slots_kept_) && wanted == logical_slots_ && primary == kept_as_primary_) return;
-    const bool made = primary && std::ranges::any_of(
-                                     wanted, [](const auto& slot) { return !slot.second.confirmed.valid(); });
+    const bool may_change = primary && !wanted.empty();
     logical_slots_ = wanted;
     logical_slots_kept_ = clock_.now();
     kept_as_primary_ = primary;
-    instance_.port().keep_logical_slots(std::move(wanted), scope_.bind([this, made](Status result) {
+    instance_.port().keep_logical_slots(std::move(wanted), scope_.bind([this, may_change](Status result) {
         std::string why = result ? "" : result.error().message;
         if (std::exchange(logical_slots_failure_, why) != why && !result)
             log_.warning("logical-slots", std::move(why));
-        if (made && result) instance_.observe();
+        if (may_change) instance_.observe();
     }));
 }
 
@@ -150,6 +154,10 @@ std::map<std::string, Lsn> SlotKeeper::positions() const {
         auto position = slot.logical ? slot.confirmed_flush_lsn : slot.restart_lsn;
         if (position && !slot.lost) slots[slot.name] = *position;
     }
+    // Until a new primary has accounted for a logical slot, the position is the evidence that there was one.
+    if (state_.seen.pg.primary() && !state_.seen.pg.broken_slots && mirror_.view())
+        for (const auto& slot : mirror_.view()->status.slots)
+            if (is_logical(state_.seen.config, slot.first)) slots.insert(slot);
     // Standbys keep a slot for this member, too, because it may have to follow one of them.
     if (state_.seen.config.use_slots) slots[ha::slot_name(state_.config.name)] = state_.seen.pg.position;
     return slots;
@@ -157,16 +165,14 @@ std::map<std::string, Lsn> SlotKeeper::positions() const {
 
 // True: the store has them already.
 bool SlotKeeper::publish_logical_slots(bool only_new) {
-    const auto& configured = state_.seen.config.slots;
     if (!has_logical_slots(state_.seen.config) || !state_.leads() || !mirror_.ok()) return true;
-    StatusRecord status = mirror_.view()->status;
-    for (const auto& [name, position] : positions()) {
-        const auto spec = configured.find(name);
-        if (spec == configured.end() || !spec->second.logical) continue;
-        if (!only_new || !status.slots.contains(name))
+    const StatusRecord& stored = mirror_.view()->status;
+    StatusRecord status = stored;
+    for (const auto& [name, position] : positions())
+        if (is_logical(state_.seen.config, name) && (!only_new || !status.slots.contains(name)))
             status.slots[name] = std::max(status.slots[name], position);
-    }
-    if (status.slots == mirror_.view()->status.slots) return true;
+    status.broken_slots = state_.seen.pg.broken_slots.value_or(stored.broken_slots);
+    if (status.slots == stored.slots && status.broken_slots == stored.broken_slots) return true;
     if (!mirror_.writing("status")) mirror_.write({"status", Always{}, write_status(status), {}}, kHandingOn);
     return false;
 }

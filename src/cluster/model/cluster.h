@@ -8,6 +8,7 @@
 
 #include "cluster/model/dynamic_config.h"
 #include "cluster/model/member.h"
+#include "cluster/model/slot_state.h"
 #include "cluster/model/timeline_set.h"
 #include "cluster/model/upgrade.h"
 #include "lib/base/lsn.h"
@@ -57,8 +58,7 @@ struct StatusRecord {
     std::map<std::string, Lsn> slots;
     std::vector<std::string> retain_slots;
     std::optional<Acknowledged> acknowledged = {};  // pgherd's own key, with synchronous replication
-    // pgherd's own key: permanent logical slots whose consumers have missed changes.
-    std::vector<std::string> broken_slots = {};
+    BrokenSlots broken_slots = {};                  // pgherd's own key
 };
 
 struct HistoryLine {

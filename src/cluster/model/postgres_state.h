@@ -152,6 +152,7 @@ struct PostgresState {
     std::optional<ReceiverState> receiver;
     std::vector<ReplicationRow> replication;
     std::vector<SlotState> slots;
+    std::optional<BrokenSlots> broken_slots;  // once a primary has accounted for the slots of the former one
     std::string synchronous_standby_names;
     int server_version = 0;  // 150020
     std::optional<bool> offers_tls;

@@ -1,6 +1,7 @@
 // A replication slot, as pg_replication_slots shows it.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 
@@ -18,12 +19,18 @@ struct SlotState {
     bool synced = false;    // from version 17 on: on a standby nobody but PostgreSQL may advance or drop it
     bool two_phase = false;
     bool outdated = false;  // a copy that is no longer of the same kind as the slot of the leader
-    bool missed = false;    // on a primary: it works, but its consumer has missed changes
     std::optional<Lsn> restart_lsn;
     std::optional<Lsn> confirmed_flush_lsn;
     bool lost = false;        // wal_status = 'lost'
     bool holds_rows = false;  // it has an xmin: VACUUM keeps what its standby may still read
     bool operator==(const SlotState&) const = default;
 };
+
+// What has happened to a permanent logical slot. It is reported until an administrator drops the slot.
+enum class SlotDamage {
+    invalidated,  // a standby's copy may still be whole
+    recreated,    // its consumer has missed changes, whichever copy it reads
+};
+using BrokenSlots = std::map<std::string, SlotDamage>;
 
 }  // namespace pgherd

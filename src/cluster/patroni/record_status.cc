@@ -63,14 +63,6 @@ std::optional<HistoryLine> parse_history_line(const Json& json) {
     return HistoryLine{*timeline, *lsn, text(2), text(3), MemberName(text(4))};
 }
 
-std::vector<std::string> slot_names(const Json* list) {
-    std::vector<std::string> names;
-    if (list && list->is_array())
-        for (const Json& name : list->get_array())
-            if (auto text = scalar_text(name)) names.push_back(std::move(*text));
-    return names;
-}
-
 }  // namespace
 
 Result<StatusRecord> parse_status(std::string_view value) {
@@ -88,8 +80,12 @@ Result<StatusRecord> parse_status(std::string_view value) {
     if (const Json* slots = object.if_contains("slots"); slots && slots->is_object())
         for (const auto& [name, position] : slots->get_object())
             if (auto lsn = lsn_of(position)) record.slots[std::string(name)] = *lsn;
-    record.retain_slots = slot_names(object.if_contains("retain_slots"));
-    record.broken_slots = slot_names(object.if_contains("broken_slots"));
+    if (const Json* retain = object.if_contains("retain_slots"); retain && retain->is_array())
+        for (const Json& name : retain->get_array())
+            if (auto text = scalar_text(name)) record.retain_slots.push_back(std::move(*text));
+    for (const auto& [name, damage] : object_or_empty(object, "broken_slots"))
+        record.broken_slots[std::string(name)] =
+            scalar_text(damage) == "invalidated" ? SlotDamage::invalidated : SlotDamage::recreated;
     record.acknowledged = parse_acknowledged(object_or_empty(object, "acknowledged"));
     return record;
 }
@@ -101,8 +97,10 @@ std::string write_status(const StatusRecord& record) {
     for (const auto& [name, lsn] : record.slots) slots[name] = lsn.value;
     object["slots"] = std::move(slots);
     object["retain_slots"] = boost::json::array(record.retain_slots.begin(), record.retain_slots.end());
-    if (const auto& broken = record.broken_slots; !broken.empty())
-        object["broken_slots"] = boost::json::array(broken.begin(), broken.end());
+    JsonObject broken;
+    for (const auto& [name, damage] : record.broken_slots)
+        broken[name] = damage == SlotDamage::invalidated ? "invalidated" : "recreated";
+    if (!broken.empty()) object["broken_slots"] = std::move(broken);
     if (const auto& known = record.acknowledged)
         object["acknowledged"] = JsonObject{{"system_id", std::to_string(known->system_id.value())},
                                             {"timeline", known->position.timeline.value},

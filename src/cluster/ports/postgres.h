@@ -81,7 +81,7 @@ struct InstanceConfig {
 struct LogicalSlot {
     SlotSpec spec;
     Lsn confirmed;
-    bool broken = false;  // the leader has published that the subscriber has missed changes
+    std::optional<SlotDamage> damage = {};  // as the leader has published it
     bool operator==(const LogicalSlot&) const = default;
 };
 

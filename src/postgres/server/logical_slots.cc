@@ -12,8 +12,8 @@ namespace pgherd::postgres {
 
 namespace {
 
-// Files in the data directory. They name the slots that are pgherd's to drop, and those whose consumers had
-// missed changes when this primary took over.
+// Files in the data directory. They name the slots that are pgherd's to drop, and those that were made anew
+// because this primary or a former one had no copy when it took over.
 constexpr std::string_view kOwnLogicalSlots = "pgherd.logical-slots";
 constexpr std::string_view kMissedSlots = "pgherd.missed-slots";
 
@@ -47,8 +47,8 @@ void Slots::want(std::map<std::string, LogicalSlot> wanted) {
     const bool primary = promoting_ || observer_.answer().primary();
     if (!primary) inherited_.clear();
     for (const auto& [name, slot] : wanted) {
-        if ((slot.confirmed.valid() || slot.broken) && !(primary && was_primary_))
-            inherited_[name] |= slot.broken;
+        if ((slot.confirmed.valid() || slot.damage) && !(primary && was_primary_))
+            inherited_[name] |= slot.damage == SlotDamage::recreated;
         if (slot.confirmed != wanted_[name].confirmed) compare_due_ = true;
     }
     wanted_ = std::move(wanted);
@@ -69,6 +69,19 @@ Status Slots::note_missed(const std::string& name, bool is_missed) const {
     else
         names.erase(name);
     return note(kMissedSlots, names);
+}
+
+std::optional<BrokenSlots> Slots::broken(const PostgresState& state) const {
+    if (!state.primary() || !was_primary_) return std::nullopt;
+    BrokenSlots slots;
+    if (wanted_.empty()) return slots;
+    for (const SlotState& slot : state.slots)
+        if (slot.lost && wanted_.contains(slot.name)) slots[slot.name] = SlotDamage::invalidated;
+    const std::set<std::string> recreated = missed();
+    for (const std::string& name : recreated) slots[name] = SlotDamage::recreated;
+    for (const auto& slot : inherited_)
+        if (!recreated.contains(slot.first)) return std::nullopt;
+    return slots;
 }
 
 Async<void> Slots::keep_logical_slots() {
@@ -123,9 +136,9 @@ Async<void> Slots::drop_former_slots() {
 
 Async<void> Slots::keep_original(std::string name, SlotSpec spec) {
     const auto slot = observed(name);
-    if (const auto broken = inherited_.find(name); slot && broken != inherited_.end()) {
-        if (broken->second && !slot->lost) PGHERD_CO_CHECK(note_missed(name, true));
-        inherited_.erase(broken);
+    if (slot && inherited_.contains(name)) {
+        if (inherited_[name]) PGHERD_CO_CHECK(note_missed(name, true));
+        inherited_.erase(name);
     }
     if (slot && is_as_specified(*slot, spec)) {
         matched_[name] = spec;
@@ -218,11 +231,12 @@ void Slots::tell_troubles() {
     std::vector<std::string> troubles;
     for (const std::string& name : missed())
         troubles.push_back(fmt::format(
-            "Logical slot {} was re-created after a change of the primary, or invalidated before it, so its "
-            "consumer has missed changes: drop the slot, and resynchronize the consumer.",
+            "Logical slot {} was re-created because a member had no copy of it when it was promoted, so its "
+            "consumer has missed changes: drop the slot, wait until it exists again, and resynchronize the "
+            "consumer.",
             name));
     for (const SlotState& slot : observed_) {
-        if (wanted_.contains(slot.name) && slot.lost && was_primary_)
+        if (wanted_.contains(slot.name) && slot.lost && was_primary_ && !missed().contains(slot.name))
             troubles.push_back(fmt::format(
                 "PostgreSQL has invalidated logical slot {}: drop the slot, and resynchronize its consumer.",
                 slot.name));

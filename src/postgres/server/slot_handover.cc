@@ -47,10 +47,9 @@ asio::awaitable<void> Slots::before_planned_stop() {
 
 void Slots::complete(PostgresState& state) {
     if (state.in_recovery) observed_ = state.slots;
-    for (SlotState& slot : state.slots) {
+    for (SlotState& slot : state.slots)
         slot.outdated = state.standby() && (slot.synced || outdated_.contains(slot.name));
-        slot.missed = state.primary() && slot.logical && missed().contains(slot.name);
-    }
+    state.broken_slots = broken(state);
     if (!state.writes_no_more()) return;
     state.slots.clear();
     for (const std::string& name : permanent()) {

@@ -48,7 +48,7 @@ class Slots {
     asio::awaitable<void> before_planned_stop();
     asio::awaitable<void> before_promotion();
     // Called with each observation. Adds what the server does not tell: which copies are outdated, which
-    // consumers have missed changes, and where the slots of a stopped server have ended.
+    // slots are broken, and where the slots of a stopped server have ended.
     void complete(PostgresState& state);
 
   private:
@@ -61,8 +61,9 @@ class Slots {
     // Lists of slots in files of the data directory.
     Status note(std::string_view file, const std::set<std::string>& names) const;
     std::set<std::string> noted(std::string_view file) const;
-    std::set<std::string> missed() const;  // see SlotState::missed
+    std::set<std::string> missed() const;  // those with SlotDamage::recreated
     Status note_missed(const std::string& name, bool is_missed) const;
+    std::optional<BrokenSlots> broken(const PostgresState& state) const;
     bool ignored(const SlotState& slot) const;  // by ignore_slots
     std::optional<SlotState> observed(const std::string& name) const;
     std::vector<std::string> permanent() const;  // the logical slots of the configuration
@@ -100,7 +101,7 @@ class Slots {
     bool was_primary_ = false;                 // when the slots were last kept, in this run of the server
     std::map<std::string, SlotSpec> matched_;  // as configured when the slot last was of that kind
     std::map<std::string, Failure> failures_;
-    // A former primary had them, and they were not seen here yet. True: it had published the slot as broken.
+    // A former primary had them, and they were not seen here yet. True: it had re-created the slot.
     std::map<std::string, bool> inherited_;
     std::set<std::string> outdated_;
     bool compare_due_ = true;

@@ -150,9 +150,9 @@ TEST(SyncRecord, ReadsWhatItWrites) {
 }
 
 TEST(StatusRecord, ReadsWhatItWrites) {
-    for (auto text :
-         {R"({"optime":22370648,"slots":{"p0":22370648},"retain_slots":["p0"]})",
-          R"({"slots":{},"retain_slots":[],"broken_slots":["cdc"]})", R"({"slots":{},"retain_slots":[]})"})
+    for (auto text : {R"({"optime":22370648,"slots":{"p0":22370648},"retain_slots":["p0"]})",
+                      R"({"slots":{},"retain_slots":[],"broken_slots":{"a":"invalidated","b":"recreated"}})",
+                      R"({"slots":{},"retain_slots":[]})"})
         EXPECT_EQ(write_status(parse_status(text).value()), text);
     EXPECT_EQ(parse_status("22370648").value().optime, Lsn{22370648});
     EXPECT_EQ(parse_status(R"({"optime":"x","slots":{"a":-1,"b":[]},"retain_slots":3})").value().slots.size(),
