@@ -34,7 +34,7 @@ def test_a_cluster_with_extensions_fails_over_and_restores(kube, namespace, tmp_
     kube.load(workload_images.file(image))
     operated.install(kube)
     operated.restrict(kube, namespace)
-    pg = Operated(kube, namespace, str(tmp_path), "maps", size=2)
+    pg = Operated(kube, namespace, str(tmp_path), image, size=2)
     bucket = S3Server(str(tmp_path), host=CONTROL_PLANE, inside=kube.command).start()
     try:
         pg.create(image=workload_images.name(image), members=2, users={"maps": {}},
