@@ -185,6 +185,11 @@ Result<std::string> render_pgbackrest_conf(const BackupWish& wish, const BackupS
     conf.set("start-fast", "y");
     // A server that is away is noticed after some seconds instead of minutes.
     conf.set("io-timeout", 10);
+    // Both ends of a backup from a standby hold a lock, and would wait half an hour for a machine that is
+    // gone.
+    conf.set("tcp-keep-alive-idle", 4);
+    conf.set("tcp-keep-alive-interval", 2);
+    conf.set("tcp-keep-alive-count", 4);
     conf.set("archive-async", "y");
     conf.set("archive-push-queue-max", std::max(queue_limit(wish.queue, member.wal_volume), 16 * kMegabyte));
     conf.set("process-max", processes(wish, member, member.cores / 2));

@@ -1,0 +1,31 @@
+"""Backups on machines, which can vanish without closing their connections."""
+import pathlib
+
+from herdtest import joined
+from herdtest.s3 import S3Server
+from herdtest.waiting import wait_for
+
+
+def test_a_primary_that_vanishes_in_a_backup_does_not_block_the_backups_of_the_standby_that_it_read(tmp_path, request):
+    with joined.cluster() as cluster:
+        db1, db2 = cluster.boot("db1", "db2")
+        client, etcd = cluster.site.client, cluster.site.make_etcd()
+        etcd.start()
+        s3 = S3Server(str(tmp_path), client.address, client.command)
+        request.addfinalizer(s3.stop)
+        repository = s3.start().repository()
+        for key in ("ca_file", "key_file", "secret_file"):
+            db1.write(key, pathlib.Path(repository[key]).read_text())
+            repository[key] = key
+        cluster.init(db1, f"--etcd {etcd.endpoint}", backup={"repositories": {"s3": repository}}, pooler=False, monitoring=False)
+        cluster.join(db2)
+        cluster.wait_healthy()
+        wait_for("a backup from the standby", lambda: "from db2" in db1.run("pgherd ctl backup").stdout, 90)
+
+        backup = db1.start("pgherd ctl backup --type full")
+        db1.run("until pkill -STOP -f '[b]ackup:local'; do sleep 0.01; done")
+        db1.cut_power()
+        backup.kill()
+        backup.communicate()
+        wait_for("the promotion", lambda: cluster.site.psql(cluster.dsn(5432, [db2]), "select pg_is_in_recovery()") == "f", 60)
+        assert "is complete" in db2.run("pgherd ctl backup").stdout
