@@ -43,7 +43,7 @@ def install(programs, *words):
     (NOBLE, "clang-20 libboost1.88-dev postgresql-14", "clang-20 libboost-json1.88-dev postgresql-14-pgaudit"),
     ({**NOBLE, "clang": "clang-20", "libboost-dev": "libboost1.74-dev"}, "", "clang-20 libboost-json1.83-dev postgresql-16-pgaudit"),
     (NOBLE, "postgresql-14 postgresql-16", "postgresql-16-pgaudit"),
-    ({**NOBLE, "postgresql": "postgresql-19"}, "", "postgresql-16-pgaudit")])
+    ({**NOBLE, "postgresql": "postgresql-20"}, "", "postgresql-16-pgaudit")])
 def test_an_installed_version_comes_before_the_default_and_that_before_any_other(programs, defaults, installed, expected):
     add_apt(programs, defaults, OFFERED, installed)
     done = install(programs, "--list", "build", "libraries", "run")

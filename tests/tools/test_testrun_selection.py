@@ -66,7 +66,7 @@ def test_a_file_waits_for_the_downloads_of_the_helpers_that_it_imports(by_lane):
 @pytest.mark.parametrize(("word", "expected"), [
     ("test_tls.py", ["real: real/test_tls.py"]), ("./tests/real/test_tls.py", ["real: real/test_tls.py"]),
     ("soak:test_tls.py", ["soak: real/test_tls.py"]), ("faults", ["faults: real/test_random_faults.py"]),
-    ("tests/package/", ["package: package/test_contents.py", "package: package/test_fresh_debian.py"])])
+    ("tests/package/", [f"package: package/test_{name}.py" for name in ("arm64", "contents", "fresh_debian")])])
 def test_a_name_selects_a_lane_a_file_or_a_folder(by_lane, word, expected):
     assert titles(selection.named(word, by_lane)) == expected
 
