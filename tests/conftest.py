@@ -17,7 +17,7 @@ if "POSTGRES_BIN" in os.environ:  # for psql, and for agents whose configuration
     os.environ["PATH"] = os.pathsep.join([paths.postgres_bin(), os.environ["PATH"]])
 
 OTHER_FORM = "short" if soaks.LONG else "long"  # the marker of the tests that belong to another suite
-ONLY_OTHER_FORMS = pytest.StashKey()
+WHY_NONE_RUNS = pytest.StashKey()
 
 
 def open_the_program_to_the_server_user(config):
@@ -35,16 +35,26 @@ def pytest_configure(config):
     config.addinivalue_line("markers", "journey: part of ./dev test, or in tests/kube of the lane pods; see docs/internals/testing.md")
     config.addinivalue_line("markers", "long: runs only with PGHERD_LONG=1")
     config.addinivalue_line("markers", "short: runs only without PGHERD_LONG=1, because a long form replaces it")
+    config.addinivalue_line("markers", "given(VARIABLE): runs only if the variable is set, because it names what no package has")
     config.addinivalue_line("markers", "needs(PRIVILEGE): is skipped without it; see tests/herdtest/privileges.py")
     config.addinivalue_line("markers", "programs(NAME=VERSIONS, ...): runs once with each of these versions, as in pgbouncer=programs.ENDS")
     config.addinivalue_line("filterwarnings", "error::pytest.PytestUnhandledThreadExceptionWarning")
 
 
+def reason_to_deselect(item):
+    """A skipped test fails in CI, where everything can be installed. These tests do not belong to the run at all."""
+    if item.get_closest_marker(OTHER_FORM):
+        return f"The {OTHER_FORM} forms run only {'without' if soaks.LONG else 'with'} PGHERD_LONG=1."
+    if (given := item.get_closest_marker("given")) and not os.environ.get(given.args[0]):
+        return f"These tests run only if ${given.args[0]} is set."
+    return None
+
+
 def pytest_collection_modifyitems(config, items):
-    other_forms = [item for item in items if item.get_closest_marker(OTHER_FORM)]
-    config.hook.pytest_deselected(items=other_forms)
-    items[:] = [item for item in items if item not in other_forms]
-    config.stash[ONLY_OTHER_FORMS] = bool(other_forms) and not items
+    reasons = {item: reason for item in items if (reason := reason_to_deselect(item))}
+    config.hook.pytest_deselected(items=list(reasons))
+    items[:] = [item for item in items if item not in reasons]
+    config.stash[WHY_NONE_RUNS] = [] if items else sorted(set(reasons.values()))
     for item in items:
         for marker in list(item.iter_markers("needs")):
             if reason := privileges.reason_to_skip(*marker.args):
@@ -52,8 +62,7 @@ def pytest_collection_modifyitems(config, items):
 
 
 def pytest_report_collectionfinish(config):
-    if config.stash.get(ONLY_OTHER_FORMS, False):
-        return f"The {OTHER_FORM} forms run only {'without' if soaks.LONG else 'with'} PGHERD_LONG=1."
+    return config.stash.get(WHY_NONE_RUNS, [])
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -64,7 +73,7 @@ def pytest_runtest_makereport():
 
 
 def pytest_sessionfinish(session):
-    if session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and session.config.stash.get(ONLY_OTHER_FORMS, False):
+    if session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and session.config.stash.get(WHY_NONE_RUNS, []):
         session.exitstatus = pytest.ExitCode.OK
 
 

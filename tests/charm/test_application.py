@@ -13,7 +13,7 @@ from herdtest import processes
 SOURCE = os.environ.get("TEST_APP_CHARM", "")
 DATABASE = "postgresql_test_app_database"
 
-pytestmark = pytest.mark.skipif(not SOURCE, reason="$TEST_APP_CHARM is not set")
+pytestmark = pytest.mark.given("TEST_APP_CHARM")
 
 
 class Application(Canonical):

@@ -14,7 +14,7 @@ SOURCE = os.environ.get("PGBOUNCER_CHARM", "")
 PACKAGES = ("ops-tracing", "lightkube==0.22.0", "pydantic==1.10.26", "psycopg[binary]==3.3.9", "jinja2==3.1.6", "cosl==1.10.2",
             "postgresql-charms-single-kernel==16.3.4", "poetry-core", "cryptography", "jsonschema")
 
-pytestmark = pytest.mark.skipif(not SOURCE, reason="$PGBOUNCER_CHARM is not set")
+pytestmark = pytest.mark.given("PGBOUNCER_CHARM")
 
 
 class Client:

@@ -12,7 +12,7 @@ from herdtest import faults, loki, paths
 from herdtest.local import LocalHerd
 from herdtest.waiting import wait_for
 
-pytestmark = pytest.mark.skipif(not loki.PROGRAM, reason="$LOKI_PROGRAM is not set")
+pytestmark = pytest.mark.given("LOKI_PROGRAM")
 
 
 @pytest.fixture(scope="module", params=["standard error", "jsonlog"])
