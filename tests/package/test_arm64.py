@@ -31,6 +31,8 @@ def test_a_cluster_switches_over_and_restores_a_backup(shell):
         return {row["Role"]: row["Member"] for row in json.loads(shell("pgherd ctl list -f json"))}["Leader"]
 
     shell("pgherd up --detach --timeout 600")
+    # Three emulated members can keep two cores busy for longer than the lease of `up`, which stops the primary.
+    shell("pgherd ctl edit-config --force --set ttl=30 --set retry_timeout=10")
     wait_for("ctl status without trouble", lambda: shell("pgherd ctl status"), 300)
     assert "aarch64" in sql("select version()")
     sql("create table orders as select 'Käse' as name from generate_series(1, 1000)")
