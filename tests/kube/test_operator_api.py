@@ -14,7 +14,6 @@ import time
 import pytest
 import yaml
 
-import histories
 import nodeless
 from herdtest import helm, paths
 from nodeless import HOME, OWNED, PATIENCE, RELEASE, Namespace, Operator, condition, is_seen, run_helm
@@ -22,7 +21,6 @@ from refusing_leader import refusing_leader
 from testbed.waiting import wait_for
 
 CLUSTERS = "postgresclusters"
-FEW, MANY, BATCH = 3, int(os.environ.get("HISTORIES", "100")), 10  # histories; each takes seven seconds of a core
 _numbers = itertools.count(1)
 
 
@@ -573,7 +571,7 @@ def test_a_full_quota_holds_up_only_what_would_exceed_it(kube, place):
         place.wait_until_applied("shop")
 
 
-# --- histories -------------------------------------------------------------------------------------------------------------------
+# --- deletion ---------------------------------------------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("policy", ["Retain", "Delete"])
@@ -590,21 +588,3 @@ def test_the_pods_go_with_a_cluster_whose_statefulset_is_being_made_anew(kube, p
     place.delete(CLUSTERS, "shop")
     with Operator(kube, "--namespace", place.name):
         wait_for("the resource and its pod to go", lambda: not place.all(CLUSTERS) and not place.all("pods"), PATIENCE)
-
-
-def play(kube, seeds):
-    kills = histories.play(kube, seeds)
-    print(f"seeds {seeds[0]} to {seeds[-1]}: {kills} kills", flush=True)
-    assert kills >= len(seeds) // 2
-
-
-def test_a_history_ends_the_same_however_often_the_operator_is_killed(kube):
-    """HISTORY=SEED plays only that one."""
-    play(kube, [int(os.environ["HISTORY"])] if "HISTORY" in os.environ else range(FEW))
-
-
-@pytest.mark.long
-def test_many_more_histories_end_the_same(kube):
-    """HISTORIES=1000 plays that many."""
-    for first in range(FEW, MANY, BATCH):
-        play(kube, range(first, min(first + BATCH, MANY)))

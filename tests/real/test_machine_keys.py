@@ -135,7 +135,6 @@ def test_a_removed_machine_opens_no_door_and_stops_although_it_missed_the_new_ke
         assert "older than the cluster's keys" in db3.run(f"pgherd join {token}", check=False).stderr
         db2.run(f"pgherd join {token} --check")
         cluster.join(db3)
-        # The backup server restarts to load the files that the join has changed.
         wait_for("every door to open again", lambda: open_doors(db3, db1) == LOGINS.keys())
 
 
