@@ -108,8 +108,8 @@ class Jobs final : public steward::BackupWork {
   public:
     explicit Jobs(BackupWorld& world) : world_(world) {}
 
-    Async<steward::Achievement> back_up(int /*repository*/, care::DueBackup backup,
-                                        steward::SituationPtr /*now*/, steward::Progress progress) override {
+    Async<steward::Achievement> back_up(int /*repository*/, care::DueBackup backup, steward::News& /*news*/,
+                                        steward::Progress progress) override {
         const RunningJob job(world_);
         progress("copying files");
         PGHERD_CO_CHECK(co_await toil());

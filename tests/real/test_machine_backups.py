@@ -1,12 +1,16 @@
 """Backups on machines, which can vanish without closing their connections."""
 import pathlib
 
+import pytest
+
 from herdtest import joined
 from herdtest.s3 import S3Server
 from herdtest.waiting import wait_for
 
 
-def test_a_primary_that_vanishes_in_a_backup_does_not_block_the_backups_of_the_standby_that_it_read(tmp_path, request):
+@pytest.fixture
+def cluster(tmp_path, request):
+    """db1 leads, and its backups read db2."""
     with joined.cluster() as cluster:
         db1, db2 = cluster.boot("db1", "db2")
         client, etcd = cluster.site.client, cluster.site.make_etcd()
@@ -21,11 +25,29 @@ def test_a_primary_that_vanishes_in_a_backup_does_not_block_the_backups_of_the_s
         cluster.join(db2)
         cluster.wait_healthy()
         wait_for("a backup from the standby", lambda: "from db2" in db1.run("pgherd ctl backup").stdout, 90)
+        yield cluster
 
-        backup = db1.start("pgherd ctl backup --type full")
-        db1.run("until pkill -STOP -f '[b]ackup:local'; do sleep 0.01; done")
-        db1.cut_power()
-        backup.kill()
-        backup.communicate()
-        wait_for("the promotion", lambda: cluster.site.psql(cluster.dsn(5432, [db2]), "select pg_is_in_recovery()") == "f", 60)
-        assert "is complete" in db2.run("pgherd ctl backup").stdout
+
+def cut_power_in_a_backup(db1, machine):
+    """Returns the `ctl backup` that runs on db1."""
+    backup = db1.start("pgherd ctl backup --type full")
+    db1.run("until pkill -STOP -f '[b]ackup:local'; do sleep 0.01; done")
+    machine.cut_power()
+    return backup
+
+
+def test_a_primary_that_vanishes_in_a_backup_does_not_block_the_backups_of_the_standby_that_it_read(cluster):
+    db1, db2 = cluster.machines
+    backup = cut_power_in_a_backup(db1, db1)
+    backup.kill()
+    backup.communicate()
+    wait_for("the promotion", lambda: cluster.site.psql(cluster.dsn(5432, [db2]), "select pg_is_in_recovery()") == "f", 60)
+    assert "is complete" in db2.run("pgherd ctl backup").stdout
+
+
+def test_a_backup_starts_again_from_the_primary_if_the_standby_vanishes(cluster):
+    db1, db2 = cluster.machines
+    backup = cut_power_in_a_backup(db1, db2)
+    db1.run("pkill -CONT -f '[b]ackup:local'")
+    output = backup.communicate(timeout=90)[0]
+    assert "from the primary" in output and "is complete" in output

@@ -310,7 +310,7 @@ Async<Achievement> BackupDuty::back_up(News& news, Backups backups) {
     std::vector<std::string> errors;
     for (const auto& [number, backup] : backups) {
         const Instant began = clock_.now();
-        const auto made = co_await work_->back_up(number, backup, news.latest(),
+        const auto made = co_await work_->back_up(number, backup, news,
                                                   [this](std::string text) { progress(std::move(text)); });
         const Duration took = clock_.now() - began;
         if (made || care::says_full(made.error().message)) PGHERD_CO_CHECK(co_await expire(news, {number}));

@@ -108,7 +108,7 @@ class BackupWork {
     };
 
     virtual ~BackupWork() = default;
-    virtual Async<Achievement> back_up(int repository, care::DueBackup backup, SituationPtr now,
+    virtual Async<Achievement> back_up(int repository, care::DueBackup backup, News& news,
                                        Progress progress) = 0;
     // Removes what is older than the recovery window, and the files of a backup that has failed.
     virtual Async<void> expire(int repository, Duration keep) = 0;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <boost/asio/experimental/awaitable_operators.hpp>
 #include <fmt/format.h>
 
 #include "postgres/backups/diagnosis.h"
@@ -13,6 +14,8 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration kLongestBackup = 24h * 7;
+// A standby that only reconnects to the primary can go on lending its files.
+constexpr Duration kStandbyPatience = 15s;
 
 // The last "12.3%" in a piece of pgBackRest's output.
 std::optional<std::string> percentage(std::string_view output) {
@@ -36,20 +39,30 @@ Async<void> checkpoint_on_new_timeline(const Tools& tools, std::function<void(st
     co_return Status{};
 }
 
+asio::awaitable<void> await_loss(Clock& clock, News& news, std::string standby) {
+    for (Instant deadline = Instant::max(); clock.now() < deadline;) {
+        const api::ClusterMember* member = news.latest()->member(standby);
+        const bool streams = member && member->streams();
+        deadline = streams ? Instant::max() : std::min(deadline, clock.now() + kStandbyPatience);
+        co_await news.wait(deadline);
+    }
+}
+
 }  // namespace
 
-Async<Achievement> BackupRun::run(int repository, care::DueBackup backup, SituationPtr now) {
+Async<Achievement> BackupRun::run(int repository, care::DueBackup backup, News& news) {
     PGHERD_CO_CHECK(co_await check_database_names(tools_));
     PGHERD_CO_CHECK(co_await checkpoint_on_new_timeline(tools_, progress_));
     PGHERD_CO_TRY(const Survey survey, repositories_.survey(repository));
     std::string note;
     while (true) {
-        PGHERD_CO_TRY(const auto standby, co_await read_somebodys_files(repository, backup, *now));
+        PGHERD_CO_TRY(const auto standby, co_await read_somebodys_files(repository, backup, news));
         PGHERD_CO_TRY(care::BackupSeen made, co_await newest(survey));
         if (made.damaged && made.flaw.empty()) {
-            PGHERD_CO_TRY(made.suspicion, co_await record_invalid_pages(
-                                              survey, made.label, standby ? standby->name : now->self,
-                                              standby ? standby->copy : copy_identity(tools_)));
+            PGHERD_CO_TRY(made.suspicion,
+                          co_await record_invalid_pages(survey, made.label,
+                                                        standby ? standby->name : news.latest()->self,
+                                                        standby ? standby->copy : copy_identity(tools_)));
         }
         if (made.good()) {
             // The recovery window must have begun when people are told.
@@ -93,14 +106,15 @@ Async<void> check_database_names(const Tools& tools) {
 
 Async<std::optional<BackupSource::Standby>> BackupRun::read_somebodys_files(int repository,
                                                                             const care::DueBackup& backup,
-                                                                            const Situation& now) {
+                                                                            News& news) {
+    const SituationPtr now = news.latest();
     const std::string what = fmt::format("{} backup", care::to_string(backup.kind));
-    const auto standby = co_await source_.find(now, damaged_);
+    const auto standby = co_await source_.find(*now, damaged_);
     const std::string from = standby ? standby->name : "the primary";
     tools_.log.info("backup", fmt::format("starting {} from {}: {}", what, from, backup.why));
     progress_(what + " from " + from);
-    const Status made =
-        co_await read_files(repository, backup.kind, standby ? standby->options : std::vector<std::string>{});
+    const Status made = co_await (standby ? read_standby(repository, backup.kind, *standby, news)
+                                          : read_files(repository, backup.kind, {}));
     if (made) co_return standby;
     // Whose files are read makes no difference to the archive, nor to a repository that is full.
     if (const std::string trouble = pgbackrest_.archive_trouble();
@@ -112,6 +126,17 @@ Async<std::optional<BackupSource::Standby>> BackupRun::read_somebodys_files(int 
     progress_(what + " from the primary");
     PGHERD_CO_CHECK(co_await read_files(repository, backup.kind, {}));
     co_return std::nullopt;
+}
+
+// TCP keepalives do not end a connection with unacknowledged data, so pgBackRest could wait for a lost
+// machine until the kernel stops retransmitting.
+Async<void> BackupRun::read_standby(int repository, care::BackupKind kind, BackupSource::Standby standby,
+                                    News& news) const {
+    using namespace asio::experimental::awaitable_operators;
+    auto ended = co_await (read_files(repository, kind, standby.options) ||
+                           await_loss(tools_.loop.clock(), news, standby.name));
+    co_return ended.index() == 0 ? std::get<0>(std::move(ended))
+                                 : fail("it has left the cluster or stopped streaming");
 }
 
 Async<void> BackupRun::read_files(int repository, care::BackupKind kind,

@@ -27,13 +27,15 @@ class BackupRun {
           damaged_(std::move(damaged)),
           progress_(std::move(progress)) {}
 
-    Async<Achievement> run(int repository, care::DueBackup backup, SituationPtr now);
+    Async<Achievement> run(int repository, care::DueBackup backup, News& news);
 
   private:
     // Gives the standby whose files were read, or nothing for the primary.
     Async<std::optional<BackupSource::Standby>> read_somebodys_files(int repository,
                                                                      const care::DueBackup& backup,
-                                                                     const Situation& now);
+                                                                     News& news);
+    Async<void> read_standby(int repository, care::BackupKind kind, BackupSource::Standby standby,
+                             News& news) const;
     // `options` say whose files are read, if they are not the primary's.
     Async<void> read_files(int repository, care::BackupKind kind, std::vector<std::string> options) const;
     static Async<care::BackupSeen> newest(const Survey& survey);

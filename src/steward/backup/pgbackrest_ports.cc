@@ -132,12 +132,12 @@ void PgBackRestPorts::show(api::DutyReport& report) const {
     outlook_.show(report);
 }
 
-Async<Achievement> PgBackRestPorts::back_up(int repository, care::DueBackup backup, SituationPtr now,
+Async<Achievement> PgBackRestPorts::back_up(int repository, care::DueBackup backup, News& news,
                                             Progress progress) {
     const auto names = std::views::keys(damaged_members_);
     BackupRun run(tools_, pgbackrest_, repositories_, source_, {names.begin(), names.end()},
                   std::move(progress));
-    co_return co_await run.run(repository, std::move(backup), std::move(now));
+    co_return co_await run.run(repository, std::move(backup), news);
 }
 
 Async<void> PgBackRestPorts::expire(int repository, Duration keep) {

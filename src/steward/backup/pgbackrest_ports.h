@@ -36,7 +36,7 @@ class PgBackRestPorts final : public Archive, public BackupWork {
     Concerns concerns() const override;
     void show(api::DutyReport& report) const override;
 
-    Async<Achievement> back_up(int repository, care::DueBackup backup, SituationPtr now,
+    Async<Achievement> back_up(int repository, care::DueBackup backup, News& news,
                                Progress progress) override;
     Async<void> expire(int repository, Duration keep) override;
     Async<Restored> restore(api::Order order, const News& news, Progress progress) override;

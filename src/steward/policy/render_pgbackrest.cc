@@ -185,8 +185,8 @@ Result<std::string> render_pgbackrest_conf(const BackupWish& wish, const BackupS
     conf.set("start-fast", "y");
     // A server that is away is noticed after some seconds instead of minutes.
     conf.set("io-timeout", 10);
-    // Both ends of a backup from a standby hold a lock, and would wait half an hour for a machine that is
-    // gone.
+    // Both ends of a backup from a standby hold a lock. Without keepalives, each would wait for a lost
+    // machine until protocol-timeout, which is 1830 s by default.
     conf.set("tcp-keep-alive-idle", 4);
     conf.set("tcp-keep-alive-interval", 2);
     conf.set("tcp-keep-alive-count", 4);
