@@ -327,28 +327,49 @@ def invalidated():
         yield cluster, leader, standby
 
 
+def fail_over_in_a_pause(cluster, leader, heir):
+    """The heir publishes its status before it has looked at the slots."""
+    configure(cluster, pause=True)
+    wait_for("the pause", lambda: all(member.status().get("pause") for member in cluster.members))
+    assert leader.request("POST", "/failover", {"candidate": heir.name})[0] == 200
+    end = heir.sql("SELECT pg_switch_wal() - '0/0'")
+    wait_for("its status", lambda: cluster.etcd.record(f"/service/{cluster.scope}/status")["optime"] >= int(end), 30)
+
+
 def test_a_whole_copy_rescues_an_invalidated_slot(invalidated):
-    cluster, _, heir = invalidated
-    switch_over(cluster, heir)
-    wait_for("the end of the report", lambda: not broken_slots(cluster), 30)
+    cluster, former, heir = invalidated
+    fail_over_in_a_pause(cluster, former, heir)
+    assert (trouble(former), trouble(heir)) == ("", "")
+    configure(cluster, pause=False)
+    wait_for("the end of the mark", lambda: not broken_slots(cluster), 30)
     assert (changes(heir), trouble(heir)) == (["1"], "")
 
 
 def test_a_slot_that_was_lost_is_reported_by_each_later_primary_until_it_is_dropped(invalidated):
     cluster, first, second = invalidated
     second.sql("SELECT pg_drop_replication_slot('cdc')")
-    switch_over(cluster, second)
+    fail_over_in_a_pause(cluster, first, second)
+    assert "has no copy" in trouble(second)
+    configure(cluster, pause=False)
     wait_for("the report of the primary that has no copy", lambda: slot(second, "cdc") and "missed changes" in trouble(second), 30)
     wait_everywhere(cluster, "cdc", "wal_status", "reserved")
 
-    configure(cluster, pause=True)  # so that the next primary publishes its status before it looks at the slot
-    wait_for("the pause", lambda: all(member.status().get("pause") for member in cluster.members))
-    assert second.request("POST", "/failover", {"candidate": first.name})[0] == 200
-    end = first.sql("SELECT pg_switch_wal() - '0/0'")
-    wait_for("its status", lambda: cluster.etcd.record(f"/service/{cluster.scope}/status")["optime"] >= int(end), 30)
+    fail_over_in_a_pause(cluster, second, first)
     assert broken_slots(cluster) == {"cdc": "recreated"}
+    assert "missed changes" in trouble(first) and not trouble(second)
     configure(cluster, pause=False)
-    wait_for("the report of the primary that has a copy", lambda: "missed changes" in trouble(first), 30)
+
+    stream = receiver(first, "cdc", os.devnull)  # while it is in use, the slot outlives its entry
+    try:
+        wait_for("the consumer", lambda: slot(first, "cdc", "active") == "t")
+        configure(cluster, slots=None)
+        wait_for("the end of the report", lambda: not trouble(first), 30)
+        configure(cluster, pause=True, slots={"cdc": SLOT})
+        wait_for("the report of the slot that is listed again", lambda: "missed changes" in trouble(first), 30)
+        configure(cluster, pause=False)
+    finally:
+        stream.kill()
+    wait_for("the consumer to be gone", lambda: slot(first, "cdc", "active") == "f")
 
     first.sql("SELECT pg_drop_replication_slot('cdc')")
     wait_for("the end of the report", lambda: slot(first, "cdc") and not trouble(first) and not broken_slots(cluster), 30)

@@ -1,6 +1,9 @@
 #include "agent/brain/own_health.h"
 
+#include <algorithm>
 #include <string>
+
+#include <fmt/format.h>
 
 #include "lib/json/section.h"
 
@@ -54,6 +57,31 @@ void add_sentence(std::string& text, const std::string& sentence) {
     text += sentence;
 }
 
+// This is derived from the latest observation and the store, because a paused agent does not maintain slots.
+std::string logical_slot_trouble(const AgentState& state, const std::string& name) {
+    const PostgresState& pg = state.seen.pg;
+    if (!pg.primary() || !state.seen.cluster) return "";
+    const StatusRecord& stored = state.seen.cluster->status;
+    const BrokenSlots& broken = pg.broken_slots ? *pg.broken_slots : stored.broken_slots;
+    if (broken.contains(name) && broken.at(name) == SlotDamage::recreated)
+        return fmt::format(
+            "Logical slot {} was re-created because a member had no copy of it when it was promoted, so its "
+            "consumer has missed changes: drop the slot, wait until it exists again, and resynchronize the "
+            "consumer.",
+            name);
+    const auto slot = std::ranges::find(pg.slots, name, &SlotState::name);
+    if (slot != pg.slots.end() && slot->lost)
+        return fmt::format(
+            "PostgreSQL has invalidated logical slot {}: drop the slot, and resynchronize its consumer.",
+            name);
+    if (slot == pg.slots.end() && state.paused() && (stored.slots.contains(name) || broken.contains(name)))
+        return fmt::format(
+            "This primary has no copy of logical slot {}, so its consumer will miss changes: resume the "
+            "cluster to re-create the slot.",
+            name);
+    return "";
+}
+
 }  // namespace
 
 Ailment own_ailment(const AgentState& state, const Member& member) {
@@ -76,6 +104,9 @@ Ailment own_ailment(const AgentState& state, const Member& member) {
 Troubles own_troubles(const AgentState& state) {
     Troubles all = state.seen.pg.troubles;
     for (const auto& [topic, text] : state.troubles) add_sentence(all[topic], text);
+    for (const auto& [name, spec] : state.seen.config.slots)
+        if (const std::string text = spec.logical ? logical_slot_trouble(state, name) : ""; !text.empty())
+            add_sentence(all["slots"], text);
     if (opts_out_by_alter_system(state))
         all["synchronous-commit"] =
             "ALTER SYSTEM has lowered synchronous_commit, so a failover can lose acknowledged commits. Reset "

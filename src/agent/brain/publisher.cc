@@ -45,8 +45,7 @@ bool has_hardly_moved(StatusRecord stored, const StatusRecord& now, const AgentS
         are_close(stored.acknowledged->position.lsn, now.acknowledged->position.lsn))
         stored.acknowledged->position.lsn = now.acknowledged->position.lsn;
     for (auto& [name, position] : stored.slots) {
-        const auto spec = state.seen.config.slots.find(name);
-        const bool logical = spec != state.seen.config.slots.end() && spec->second.logical;
+        const bool logical = state.seen.config.is_logical_slot(name);
         const auto found = now.slots.find(name);
         if (!logical && found != now.slots.end() && are_close(position, found->second))
             position = found->second;

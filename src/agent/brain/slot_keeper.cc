@@ -27,10 +27,6 @@ bool has_logical_slots(const DynamicConfig& config) {
     return std::ranges::any_of(config.slots, [](const auto& slot) { return slot.second.logical; });
 }
 
-bool is_logical(const DynamicConfig& config, const std::string& slot) {
-    return config.slots.contains(slot) && config.slots.at(slot).logical;
-}
-
 }  // namespace
 
 void SlotKeeper::keep(const std::map<MemberName, Lsn>& reached) {
@@ -154,10 +150,11 @@ std::map<std::string, Lsn> SlotKeeper::positions() const {
         auto position = slot.logical ? slot.confirmed_flush_lsn : slot.restart_lsn;
         if (position && !slot.lost) slots[slot.name] = *position;
     }
-    // Until a new primary has accounted for a logical slot, the position is the evidence that there was one.
+    // A stored position shows that the former primary had the slot. It must stay in the store until the new
+    // primary has checked whether it has that slot too.
     if (state_.seen.pg.primary() && !state_.seen.pg.broken_slots && mirror_.view())
         for (const auto& slot : mirror_.view()->status.slots)
-            if (is_logical(state_.seen.config, slot.first)) slots.insert(slot);
+            if (state_.seen.config.is_logical_slot(slot.first)) slots.insert(slot);
     // Standbys keep a slot for this member, too, because it may have to follow one of them.
     if (state_.seen.config.use_slots) slots[ha::slot_name(state_.config.name)] = state_.seen.pg.position;
     return slots;
@@ -169,7 +166,7 @@ bool SlotKeeper::publish_logical_slots(bool only_new) {
     const StatusRecord& stored = mirror_.view()->status;
     StatusRecord status = stored;
     for (const auto& [name, position] : positions())
-        if (is_logical(state_.seen.config, name) && (!only_new || !status.slots.contains(name)))
+        if (state_.seen.config.is_logical_slot(name) && (!only_new || !status.slots.contains(name)))
             status.slots[name] = std::max(status.slots[name], position);
     status.broken_slots = state_.seen.pg.broken_slots.value_or(stored.broken_slots);
     if (status.slots == stored.slots && status.broken_slots == stored.broken_slots) return true;

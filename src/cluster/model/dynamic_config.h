@@ -66,6 +66,10 @@ struct DynamicConfig {
 
     // A standby cluster has no commits of its own, so it ignores synchronous_mode.
     bool is_synchronous() const { return synchronous_mode != SynchronousMode::off && !standby_cluster; }
+    bool is_logical_slot(const std::string& name) const {
+        const auto slot = slots.find(name);
+        return slot != slots.end() && slot->second.logical;
+    }
 };
 
 }  // namespace pgherd

@@ -152,7 +152,8 @@ struct PostgresState {
     std::optional<ReceiverState> receiver;
     std::vector<ReplicationRow> replication;
     std::vector<SlotState> slots;
-    std::optional<BrokenSlots> broken_slots;  // once a primary has accounted for the slots of the former one
+    // Unknown on a standby, and on a new primary until it has checked the slots of the former primary.
+    std::optional<BrokenSlots> broken_slots;
     std::string synchronous_standby_names;
     int server_version = 0;  // 150020
     std::optional<bool> offers_tls;

@@ -15,7 +15,7 @@ namespace {
 // Files in the data directory. They name the slots that are pgherd's to drop, and those that were made anew
 // because this primary or a former one had no copy when it took over.
 constexpr std::string_view kOwnLogicalSlots = "pgherd.logical-slots";
-constexpr std::string_view kMissedSlots = "pgherd.missed-slots";
+constexpr std::string_view kRecreatedSlots = "pgherd.missed-slots";
 
 constexpr Duration kSlotStatementLimit = std::chrono::seconds(10);
 // What fails for a shorter time needs nobody. A new database may be a moment behind its slot, for example.
@@ -48,7 +48,7 @@ void Slots::want(std::map<std::string, LogicalSlot> wanted) {
     if (!primary) inherited_.clear();
     for (const auto& [name, slot] : wanted) {
         if ((slot.confirmed.valid() || slot.damage) && !(primary && was_primary_))
-            inherited_[name] |= slot.damage == SlotDamage::recreated;
+            inherited_[name].was_recreated |= slot.damage == SlotDamage::recreated;
         if (slot.confirmed != wanted_[name].confirmed) compare_due_ = true;
     }
     wanted_ = std::move(wanted);
@@ -58,29 +58,29 @@ void Slots::want(std::map<std::string, LogicalSlot> wanted) {
     std::erase_if(inherited_, is_unwanted);
 }
 
-std::set<std::string> Slots::missed() const {
-    return noted(kMissedSlots);
+std::set<std::string> Slots::recreated() const {
+    return noted(kRecreatedSlots);
 }
 
-Status Slots::note_missed(const std::string& name, bool is_missed) const {
-    std::set<std::string> names = missed();
-    if (is_missed)
+Status Slots::note_recreated(const std::string& name, bool is_recreated) const {
+    std::set<std::string> names = recreated();
+    if (is_recreated)
         names.insert(name);
     else
         names.erase(name);
-    return note(kMissedSlots, names);
+    return note(kRecreatedSlots, names);
 }
 
 std::optional<BrokenSlots> Slots::broken(const PostgresState& state) const {
     if (!state.primary() || !was_primary_) return std::nullopt;
     BrokenSlots slots;
-    if (wanted_.empty()) return slots;
+    if (wanted_.empty() && std::ranges::none_of(state.slots, &SlotState::logical)) return slots;
     for (const SlotState& slot : state.slots)
         if (slot.lost && wanted_.contains(slot.name)) slots[slot.name] = SlotDamage::invalidated;
-    const std::set<std::string> recreated = missed();
-    for (const std::string& name : recreated) slots[name] = SlotDamage::recreated;
+    const std::set<std::string> names = recreated();
+    for (const std::string& name : names) slots[name] = SlotDamage::recreated;
     for (const auto& slot : inherited_)
-        if (!recreated.contains(slot.first)) return std::nullopt;
+        if (!names.contains(slot.first)) return std::nullopt;
     return slots;
 }
 
@@ -127,8 +127,10 @@ Async<void> Slots::drop_former_slots() {
     for (const auto& [name, wanted] : wanted_)
         if (const auto slot = observed(name); !slot || is_as_specified(*slot, wanted.spec)) own.insert(name);
     PGHERD_CO_CHECK(note(kOwnLogicalSlots, own));
-    for (const std::string& name : missed())
-        if (!was_primary_ || !wanted_.contains(name)) PGHERD_CO_CHECK(note_missed(name, false));
+    // A slot that is in use outlives its entry in the configuration, and may be listed again.
+    for (const std::string& name : recreated())
+        if (!was_primary_ || (!wanted_.contains(name) && !observed(name)))
+            PGHERD_CO_CHECK(note_recreated(name, false));
     for (const std::string& name : former)
         PGHERD_CO_CHECK(co_await sessions_.query(drop_statement(name), after(kSlotStatementLimit)));
     co_return Status{};
@@ -137,7 +139,7 @@ Async<void> Slots::drop_former_slots() {
 Async<void> Slots::keep_original(std::string name, SlotSpec spec) {
     const auto slot = observed(name);
     if (slot && inherited_.contains(name)) {
-        if (inherited_[name]) PGHERD_CO_CHECK(note_missed(name, true));
+        if (inherited_[name].was_recreated) PGHERD_CO_CHECK(note_recreated(name, true));
         inherited_.erase(name);
     }
     if (slot && is_as_specified(*slot, spec)) {
@@ -155,12 +157,12 @@ Async<void> Slots::keep_original(std::string name, SlotSpec spec) {
         statements += fmt::format("LOAD {}; {}; ", quote_literal(spec.plugin), drop_statement(name));
     }
     // It is noted first, so that a crash cannot hide it.
-    if (inherited_.contains(name) && !missed().contains(name)) {
+    if (inherited_.contains(name) && !recreated().contains(name)) {
         runtime_.log().error("logical-slot-missed",
                              fmt::format("this primary has no copy of logical slot {}, so the slot is being "
                                          "re-created and its consumer will miss changes",
                                          name));
-        PGHERD_CO_CHECK(note_missed(name, true));
+        PGHERD_CO_CHECK(note_recreated(name, true));
     }
     statements += fmt::format(
         "SELECT pg_create_logical_replication_slot({0}, {1}{2}) WHERE NOT EXISTS (SELECT FROM "
@@ -170,7 +172,7 @@ Async<void> Slots::keep_original(std::string name, SlotSpec spec) {
     PGHERD_CO_TRY(const Table made, co_await sessions_.query(statements, after(kSlotStatementLimit),
                                                              {{"dbname", spec.database}}));
     if (made.rows.empty() || inherited_.erase(name) > 0) co_return Status{};
-    co_return note_missed(name, false);  // an administrator has dropped it since, and so knows
+    co_return note_recreated(name, false);  // an administrator has dropped it since, and so knows
 }
 
 Async<void> Slots::keep_copy(std::string name, LogicalSlot slot) {
@@ -229,24 +231,13 @@ Async<void> Slots::compare_copies() {
 
 void Slots::tell_troubles() {
     std::vector<std::string> troubles;
-    for (const std::string& name : missed())
-        troubles.push_back(fmt::format(
-            "Logical slot {} was re-created because a member had no copy of it when it was promoted, so its "
-            "consumer has missed changes: drop the slot, wait until it exists again, and resynchronize the "
-            "consumer.",
-            name));
-    for (const SlotState& slot : observed_) {
-        if (wanted_.contains(slot.name) && slot.lost && was_primary_ && !missed().contains(slot.name))
-            troubles.push_back(fmt::format(
-                "PostgreSQL has invalidated logical slot {}: drop the slot, and resynchronize its consumer.",
-                slot.name));
+    for (const SlotState& slot : observed_)
         if (slot.failover && !wanted_.empty() && !wanted_.contains(slot.name) && !ignored(slot) &&
             !noted(kOwnLogicalSlots).contains(slot.name))
             troubles.push_back(
                 fmt::format("Logical slot {} is marked for failover, but is not synchronized to the "
                             "standbys: list it under slots, or drop it.",
                             slot.name));
-    }
     for (const auto& [name, failure] : failures_)
         if (boottime_now() - failure.since >= kSlotPatience)
             troubles.push_back(fmt::format("The agent {}.", failure.why));

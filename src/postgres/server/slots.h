@@ -57,12 +57,15 @@ class Slots {
         Instant since;
         std::string why;
     };
+    struct Inherited {
+        bool was_recreated = false;  // by an earlier primary
+    };
 
     // Lists of slots in files of the data directory.
     Status note(std::string_view file, const std::set<std::string>& names) const;
     std::set<std::string> noted(std::string_view file) const;
-    std::set<std::string> missed() const;  // those with SlotDamage::recreated
-    Status note_missed(const std::string& name, bool is_missed) const;
+    std::set<std::string> recreated() const;
+    Status note_recreated(const std::string& name, bool is_recreated) const;
     std::optional<BrokenSlots> broken(const PostgresState& state) const;
     bool ignored(const SlotState& slot) const;  // by ignore_slots
     std::optional<SlotState> observed(const std::string& name) const;
@@ -101,8 +104,8 @@ class Slots {
     bool was_primary_ = false;                 // when the slots were last kept, in this run of the server
     std::map<std::string, SlotSpec> matched_;  // as configured when the slot last was of that kind
     std::map<std::string, Failure> failures_;
-    // A former primary had them, and they were not seen here yet. True: it had re-created the slot.
-    std::map<std::string, bool> inherited_;
+    // The slots of the former primary that this server has not found or re-created since its promotion.
+    std::map<std::string, Inherited> inherited_;
     std::set<std::string> outdated_;
     bool compare_due_ = true;
     Instant compare_not_before_;
