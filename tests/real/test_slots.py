@@ -336,21 +336,29 @@ def fail_over_in_a_pause(cluster, leader, heir):
     wait_for("its status", lambda: cluster.etcd.record(f"/service/{cluster.scope}/status")["optime"] >= int(end), 30)
 
 
-def test_a_whole_copy_rescues_an_invalidated_slot(invalidated):
+@pytest.mark.parametrize("paused", [False, True])
+def test_a_whole_copy_rescues_an_invalidated_slot(invalidated, paused):
     cluster, former, heir = invalidated
-    fail_over_in_a_pause(cluster, former, heir)
-    assert (trouble(former), trouble(heir)) == ("", "")
-    configure(cluster, pause=False)
+    if paused:
+        fail_over_in_a_pause(cluster, former, heir)
+        assert (trouble(former), trouble(heir)) == ("", "")
+        configure(cluster, pause=False)
+    else:
+        switch_over(cluster, heir)
     wait_for("the end of the mark", lambda: not broken_slots(cluster), 30)
     assert (changes(heir), trouble(heir)) == (["1"], "")
 
 
-def test_a_slot_that_was_lost_is_reported_by_each_later_primary_until_it_is_dropped(invalidated):
+@pytest.mark.parametrize("paused", [False, True])
+def test_a_slot_that_was_lost_is_reported_by_each_later_primary_until_it_is_dropped(invalidated, paused):
     cluster, first, second = invalidated
     second.sql("SELECT pg_drop_replication_slot('cdc')")
-    fail_over_in_a_pause(cluster, first, second)
-    assert "has no copy" in trouble(second)
-    configure(cluster, pause=False)
+    if paused:
+        fail_over_in_a_pause(cluster, first, second)
+        assert "has no copy" in trouble(second)
+        configure(cluster, pause=False)
+    else:
+        switch_over(cluster, second)
     wait_for("the report of the primary that has no copy", lambda: slot(second, "cdc") and "missed changes" in trouble(second), 30)
     wait_everywhere(cluster, "cdc", "wal_status", "reserved")
 
