@@ -61,12 +61,6 @@ bool is_early(const Facts& f, Duration moment = kBetterPlaced) {
     return since && f.now < *since + moment;
 }
 
-// This member also goes by its record, so that all members rank it alike.
-bool has_damage(const Facts& f, const MemberName& name) {
-    const Member* member = f.view.member(name);
-    return member && is_damaged(member->tags);
-}
-
 // Whether the former leader has named this member as its successor, so that sessions are prepared there.
 bool is_expected(const Facts& f, const MemberName& name) {
     return std::ranges::any_of(f.view.members,
@@ -329,6 +323,12 @@ bool is_ahead(const WalPosition& peer, const WalPosition& mine) {
 bool round_is_fresh(const Facts& f, Instant since) {
     const Instant asked = f.seen.peers.asked;
     return asked != Instant{} && asked >= since && f.now - asked <= kRoundIsFresh;
+}
+
+// This member also goes by its record, so that all members rank it alike.
+bool has_damage(const Facts& f, const MemberName& name) {
+    const Member* member = f.view.member(name);
+    return member && is_damaged(member->tags);
 }
 
 bool is_eligible(const PeerAnswer& answer) {

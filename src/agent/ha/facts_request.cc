@@ -78,7 +78,7 @@ void judge_candidates(Facts& f) {
         f.memory.preparation ? std::optional(f.memory.preparation->last_wait) : std::nullopt;
     const auto since =
         std::max({f.memory.request_since, prepared, f.memory.checkpoint_made, f.memory.poolers_done});
-    int best_priority = 0;
+    std::pair best_rank(false, 0);
     const bool has_time = since && f.now < *since + kCatchUp && !f.memory.poolers_asked && !f.standby_cluster;
     request.answered = round.complete && since && round_is_fresh(f, *since);
     for (const auto& [name, answer] : round.answers) {
@@ -91,8 +91,8 @@ void judge_candidates(Facts& f) {
             request.possible = true;
         else if (!obstacle.empty())
             request.obstacles.push_back(fmt::format("{} cannot take over because {}", name.text(), obstacle));
-        if (obstacle.empty() && answer.priority > best_priority)
-            request.likely_successor = name, best_priority = answer.priority;
+        const std::pair rank(!has_damage(f, name), answer.priority);
+        if (obstacle.empty() && rank > best_rank) request.likely_successor = name, best_rank = rank;
         // Members answer with what they saw up to a second ago, and a new standby has to fetch its first WAL.
         // One that is busy may be too late with its answer once.
         const bool may_be_slow = !answer.reachable && f.view.member(name);
