@@ -21,9 +21,7 @@ StewardQuestion::StewardQuestion(EventLoop& loop, std::vector<LocalMember> membe
       members_(std::move(members)),
       topics_(std::move(topics)),
       deadline_(deadline),
-      pooler_deadline_(std::min(deadline, loop.clock().now() + kPoolerPatience)),
-      users_deadline_(std::min(deadline, loop.clock().now() + kUsersPatience)),
-      durability_deadline_(std::min(deadline, loop.clock().now() + kDurabilityPatience)),
+      began_(loop.clock().now()),
       done_(std::move(done)) {
     ask();
 }
@@ -56,12 +54,13 @@ void StewardQuestion::take(const std::string& body) {
     if (asked_ == 0) answer_.prepared_statements = report.duty("pooler").prepared_statements;
     const Instant next = loop_.clock().now() + kAskAgain;
     const bool lacks_login = topics_.gateway && gateway.login.empty();
-    const bool awaits_gateway = lacks_login && !gateway.fails() && next < deadline_;
-    const bool awaits_pooler = topics_.pooler && !answer_.prepared_statements && asked_ == 0;
-    const bool awaits_durability =
-        topics_.durability && report.duty("durability").warning && next < durability_deadline_;
-    const bool awaits_users = lacks_users(report) && next < users_deadline_;
-    if (awaits_gateway || awaits_durability || awaits_users || (awaits_pooler && next < pooler_deadline_)) {
+    const Duration waited = next - began_;
+    const bool awaits =
+        (lacks_login && !gateway.fails()) ||
+        (topics_.pooler && !answer_.prepared_statements && asked_ == 0 && waited < kPoolerPatience) ||
+        (topics_.durability && report.duty("durability").warning && waited < kDurabilityPatience) ||
+        (lacks_users(report) && waited < kUsersPatience);
+    if (awaits && next < deadline_) {
         again_ = loop_.clock().call_at(next, [this] { ask(); });
         return;
     }

@@ -46,9 +46,7 @@ class StewardQuestion {
     std::size_t asked_ = 0;  // the member whose turn it is
     Topics topics_;
     Instant deadline_;
-    Instant pooler_deadline_;
-    Instant users_deadline_;
-    Instant durability_deadline_;
+    Instant began_;
     std::function<void(const Answer&)> done_;
     Answer answer_;
     Timer again_;
