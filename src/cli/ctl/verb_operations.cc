@@ -10,8 +10,7 @@ namespace pgherd::ctl {
 namespace {
 
 // Finds the operation with this ID. Fails if there is none, or if it is automatic.
-Result<api::Operation> ordered_operation(Context& context, const ClusterView& view, const std::string& id) {
-    const std::vector<api::Operation> all = list_operations(context, view);
+Result<api::Operation> ordered_operation(const std::vector<api::Operation>& all, const std::string& id) {
     const auto found = std::ranges::find(all, id, &api::Operation::id);
     if (found == all.end())
         return invalid(fmt::format("operation \"{}\" does not exist; see `pgherd ctl operations`", id));
@@ -27,7 +26,7 @@ std::unique_ptr<api::Caller> caller_for(Context& context, const ClusterView& vie
 }
 
 Status follow(Context& context, const ClusterView& view, const std::string& id) {
-    PGHERD_TRY(const api::Operation operation, ordered_operation(context, view, id));
+    PGHERD_TRY(const api::Operation operation, ordered_operation(list_operations(context, view), id));
     if (operation.kind == api::OperationKind::major_upgrade)
         return follow_upgrade(context, view, std::nullopt);
     PGHERD_TRY(const api::Operation done,
@@ -80,9 +79,15 @@ std::string await_import(Context& context, const ClusterView& view) {
     return duty && duty->warning ? duty->import->id : "";
 }
 
-Status cancel_by_id(Context& context, const ClusterView& view, const std::string& id) {
+// An ID that was not given with --id may be a misspelled name of a cluster or of a kind.
+Status cancel_by_id(Context& context, const ClusterView& view, const std::string& id, bool is_option) {
     context.remote.catch_interrupts();
-    PGHERD_TRY(const api::Operation operation, ordered_operation(context, view, id));
+    const std::vector<api::Operation> all = list_operations(context, view);
+    if (!is_option && std::ranges::count(all, id, &api::Operation::id) == 0)
+        return fail(
+            ErrorCode::not_found,
+            fmt::format("no cluster, kind or operation is named \"{}\"; see `pgherd ctl operations`", id));
+    PGHERD_TRY(const api::Operation operation, ordered_operation(all, id));
     if (!operation.open())
         return fail(ErrorCode::conflict, "the operation has already finished: " + operation.text);
     return cancel_one(context, view, operation);
@@ -185,7 +190,7 @@ Status cancel(Context& context, CancelOptions options) {
     if (options.members.role != RoleFilter::any && what != "restart")
         return invalid("--role applies only to `cancel restart`");
     PGHERD_TRY(const Loaded loaded, context.remote.load());
-    if (!options.id.empty()) return cancel_by_id(context, loaded.view, options.id);
+    if (!options.id.empty()) return cancel_by_id(context, loaded.view, options.id, true);
     if (what == "upgrade") return cancel_upgrade(context, loaded.view);
     if (what == "switchover") return cancel_switchover(context, loaded, "cancel");
     if (what == "site-switchover") return cancel_site_switchover(context);
@@ -195,11 +200,7 @@ Status cancel(Context& context, CancelOptions options) {
     }
     if (what.empty()) mention_scheduled(context, loaded.view);
     if (what.empty() || is_kind(what)) return cancel_orders(context, loaded.view, what);
-    if (std::ranges::count(list_operations(context, loaded.view), what, &api::Operation::id) == 0)
-        return fail(
-            ErrorCode::not_found,
-            fmt::format("no cluster, kind or operation is named \"{}\"; see `pgherd ctl operations`", what));
-    return cancel_by_id(context, loaded.view, what);
+    return cancel_by_id(context, loaded.view, what, false);
 }
 
 }  // namespace
