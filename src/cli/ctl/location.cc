@@ -19,8 +19,7 @@
 namespace pgherd::ctl {
 namespace {
 
-// What may not be looked at is not there.
-bool is_there(const std::filesystem::path& path) {
+bool is_visible(const std::filesystem::path& path) {
     std::error_code ignored;
     return std::filesystem::exists(path, ignored);
 }
@@ -153,7 +152,7 @@ Result<Location> from_config(const std::string& path, const Environment& environ
 
 Result<Location> from_own_machine(const Environment& environment) {
     auto location = from_config(kMachineAgentFile, environment);
-    if (!location && is_there(kMachineSecretsDir) && ::access(kMachineSecretsDir, X_OK) != 0)
+    if (!location && is_visible(kMachineSecretsDir) && ::access(kMachineSecretsDir, X_OK) != 0)
         return fail(ErrorCode::denied,
                     "this member's passwords are not readable; run this command as root or as postgres");
     return location;
@@ -168,9 +167,9 @@ Result<Location> choose(const LocationOptions& options, const Environment& envir
         return from_config(file, environment);
     auto of_user = std::filesystem::path(variable(environment, "HOME")) / ".pgherd" / "default";
     // Where root's `pgherd up` keeps its cluster: PostgreSQL's user cannot enter root's home.
-    if (::geteuid() == 0 && !is_there(of_user)) of_user = "/var/lib/pgherd/default";
+    if (::geteuid() == 0 && !is_visible(of_user)) of_user = "/var/lib/pgherd/default";
     // On a machine of `init` or `join`, a forgotten trial of `up` must not hide the real cluster.
-    if (is_there(machine::kIdentityFile) || (!is_there(of_user) && is_there(kMachineAgentFile)))
+    if (is_visible(machine::kIdentityFile) || (!is_visible(of_user) && is_visible(kMachineAgentFile)))
         return from_own_machine(environment);
     return from_directory(of_user);
 }

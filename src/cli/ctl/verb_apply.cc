@@ -10,6 +10,7 @@
 #include "cluster/spec/cluster_document.h"
 #include "cluster/spec/keep_gateway.h"
 #include "cluster/spec/late_link.h"
+#include "lib/base/files.h"
 #include "platform/machine/shared_files.h"
 #include "postgres/host/identity.h"
 #include "postgres/scram/document_passwords.h"
@@ -23,7 +24,7 @@ void keep_absent_passwords(Context& context, Care& wanted, const Care& live, con
     for (auto& [name, user] : wanted.users) {
         const auto known = live.users.find(name);
         if (user.password_file.empty() || known == live.users.end() || known->second.password.empty() ||
-            postgres::is_there(std::filesystem::path(spec_dir) / user.password_file).value_or(true))
+            is_there(std::filesystem::path(spec_dir) / user.password_file).value_or(true))
             continue;
         context.terminal.complain(fmt::format(
             "User \"{}\" keeps its password, because {} is not on this machine", name, user.password_file));

@@ -9,6 +9,7 @@
 #include "cli/ctl/verb.h"
 #include "cluster/model/dispensable.h"
 #include "lib/base/command_words.h"
+#include "lib/base/files.h"
 #include "platform/local/user.h"
 #include "postgres/host/datadir.h"
 #include "supervisor/client/client.h"
@@ -88,10 +89,8 @@ class Replacement {
         const std::string& data = member_.data_dir;
         PGHERD_TRY(const local::User owner, local::owner_of(std::filesystem::path(data).parent_path()));
         const local::ActingAs acting(owner);
-        if (const auto postmaster = postgres::running_postmaster(data).value_or(std::nullopt))
-            return fail(
-                fmt::format("PostgreSQL is still running in {} (PID {}); stop it first", data, *postmaster));
-        PGHERD_TRY(const bool there, postgres::is_there(data));
+        PGHERD_CHECK(postgres::check_stopped(data));
+        PGHERD_TRY(const bool there, is_there(data));
         PGHERD_TRY(const std::string interrupted, postgres::interrupted_operation(data));
         PGHERD_CHECK(postgres::move_aside(data));
         if (there && interrupted != "clone")

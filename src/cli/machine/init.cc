@@ -11,6 +11,7 @@
 #include "cluster/patroni/site_files.h"
 #include "cluster/store_etcd/store_etcd.h"
 #include "lib/base/command_words.h"
+#include "lib/base/files.h"
 #include "lib/base/kept_password.h"
 #include "lib/base/percent_encode.h"
 #include "lib/base/secret_file.h"
@@ -105,8 +106,8 @@ Status finish_adoption(Identity identity) {
     if (identity.adopts.empty()) return {};
     PGHERD_TRY(const AgentConfig agent, load_agent_config(kMachineAgentFile, {}));
     // If the data directory has already been moved, an interrupted run has finished the adoption.
-    PGHERD_TRY(const bool at_source, postgres::is_there(identity.adopts));
-    PGHERD_TRY(const bool at_target, postgres::is_there(agent.postgres.data_dir + "/PG_VERSION"));
+    PGHERD_TRY(const bool at_source, is_there(identity.adopts));
+    PGHERD_TRY(const bool at_target, is_there(agent.postgres.data_dir + "/PG_VERSION"));
     if (at_source || !at_target) {
         say("Stopping and adopting the server in {}", identity.adopts);
         PGHERD_TRY(const adopt::Plan plan,

@@ -6,6 +6,7 @@
 #include "cli/machine/console.h"
 #include "cli/machine/manage.h"
 #include "cluster/patroni/agent_config.h"
+#include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "lib/eventloop/complete.h"
 #include "platform/roster/render.h"
@@ -42,7 +43,7 @@ Status check_silent(const Session& session, const Names& lost) {
 Status check_own_data() {
     PGHERD_TRY(const AgentConfig agent, load_agent_config(kMachineAgentFile, {}));
     const std::string& data = agent.postgres.data_dir;
-    PGHERD_TRY(const bool has_control_file, postgres::is_there(data + "/global/pg_control"));
+    PGHERD_TRY(const bool has_control_file, is_there(data + "/global/pg_control"));
     PGHERD_TRY(const std::string interrupted, postgres::interrupted_operation(data));
     if (has_control_file && interrupted != "clone") return {};
     return fail("this machine has no copy of the data; run this command on one that has");

@@ -76,8 +76,7 @@ Status reset_machine(bool force) {
     PGHERD_CHECK(confirm_unless(
         force, "Stop pgherd on this machine, and move its data and configuration aside?", "the reset"));
     PGHERD_CHECK(run_program({"systemctl", "disable", "--now", "pgherd"}));
-    if (postgres::running_postmaster(data).value_or(std::nullopt))
-        return fail(fmt::format("PostgreSQL is still running in {}; stop it first", data.string()));
+    PGHERD_CHECK(postgres::check_stopped(data));
     const std::string target = fmt::format("reset-{}", unix_seconds(wall_now()));
     PGHERD_CHECK(
         set_aside(data.parent_path(), target, [base = data.filename().string()](const std::string& name) {

@@ -9,6 +9,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 
+#include "lib/base/files.h"
 #include "lib/base/random_password.h"
 #include "lib/json/fields.h"
 #include "lib/json/yaml.h"
@@ -19,7 +20,6 @@
 #include "platform/roster/layout.h"
 #include "platform/roster/render.h"
 #include "platform/systemd/render_machine.h"
-#include "postgres/host/file_operations.h"
 #include "postgres/host/identity.h"
 
 namespace pgherd::machine {
@@ -129,7 +129,7 @@ Status contradiction(std::string_view option) {
 
 // The agent's file cannot be loaded as a whole if a file that it names is missing.
 Result<std::string> configured_data_dir() {
-    PGHERD_TRY(const auto text, postgres::read_if_there(kMachineAgentFile));
+    PGHERD_TRY(const auto text, read_if_there(kMachineAgentFile));
     const auto agent = from_json_as<JsonObject>(parse_yaml(text.value_or(""), "").value_or(Json()));
     return managed_member({}, "", text_in(object_or_empty(agent, "postgresql"), "data_dir")).data_dir;
 }

@@ -2,6 +2,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -67,6 +68,30 @@ Result<std::string> read_file(const std::string& path, std::string_view what, st
     }
 }
 
+Result<std::optional<std::string>> read_if_there(const std::string& path) {
+    auto text = read_file(path);
+    if (text) return std::optional(std::move(*text));
+    if (text.error().code == ErrorCode::not_found) return std::nullopt;
+    return std::unexpected(std::move(text).error());
+}
+
+Result<bool> is_there(const std::string& path) {
+    struct stat info{};
+    if (::stat(path.c_str(), &info) == 0) return true;
+    if (errno == ENOENT) return false;
+    return cannot("examine", path, errno);
+}
+
+Result<std::vector<std::string>> names_in(const std::string& directory) {
+    std::vector<std::string> names;
+    std::error_code error;
+    std::filesystem::directory_iterator entry(directory, error), end;
+    for (; !error && entry != end; entry.increment(error)) names.push_back(entry->path().filename());
+    if (error && error != std::errc::no_such_file_or_directory)
+        return fail(fmt::format("cannot read {}: {}", directory, error.message()));
+    return names;
+}
+
 Status write_file_atomically(const std::string& path, std::string_view content, mode_t mode,
                              std::optional<Ownership> owner, Sync sync) {
     const std::string fresh = path + std::string(kUnfinished);
@@ -81,6 +106,20 @@ Status write_file_atomically(const std::string& path, std::string_view content, 
     if (error == 0) return sync == Sync::later ? Status{} : sync_parent(path);
     ::unlink(fresh.c_str());
     return cannot("write", path, error);
+}
+
+Status remove_tree(const std::string& path) {
+    std::error_code error;
+    std::filesystem::remove_all(path, error);
+    if (error) return fail(fmt::format("cannot remove {}: {}", path, error.message()));
+    return {};
+}
+
+Status rename_file(const std::string& from, const std::string& to, std::string_view failure) {
+    std::error_code error;
+    std::filesystem::rename(from, to, error);
+    if (error) return fail(fmt::format("{}: {}", failure, error.message()));
+    return {};
 }
 
 Status sync_parent(const std::string& path) {

@@ -1,4 +1,5 @@
-// Whole files: read, and replaced in one step.
+// Whole files and directories: read, replaced in one step, and removed. Nothing here throws, and only "no
+// such file" counts as absent.
 //
 // A file that is replaced is the old one or the new one at every moment, also after a power failure, and is
 // never readable to more people than its mode allows. For shells, adapters and the reader of configurations:
@@ -10,6 +11,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <sys/types.h>
 
@@ -25,6 +27,13 @@ inline constexpr std::string_view kUnfinished = ".pgherd-new";
 // not_found, denied, invalid (a directory, or more than `limit` bytes), failed.
 Result<std::string> read_file(const std::string& path, std::string_view what = {},
                               std::size_t limit = kMaxFileSize);
+
+// Returns nothing if there is no such file.
+Result<std::optional<std::string>> read_if_there(const std::string& path);
+// Fails if the answer is not known now (permissions, memory, I/O).
+Result<bool> is_there(const std::string& path);
+// The names of the entries, in no order. A directory that does not exist has none.
+Result<std::vector<std::string>> names_in(const std::string& directory);
 
 // Another text when one of the files was changed, replaced, made or removed.
 std::string file_stamp(std::span<const std::string> paths);
@@ -44,6 +53,11 @@ enum class Sync { now, later };
 // this.
 Status write_file_atomically(const std::string& path, std::string_view content, mode_t mode = 0600,
                              std::optional<Ownership> owner = std::nullopt, Sync sync = Sync::now);
+
+// Removes a file, or a directory with all its contents. One that does not exist is no error.
+Status remove_tree(const std::string& path);
+// `failure` begins the error message.
+Status rename_file(const std::string& from, const std::string& to, std::string_view failure);
 
 // fsync of the directory that holds `path`, so that a rename in it survives a power failure.
 Status sync_parent(const std::string& path);

@@ -36,11 +36,9 @@ Result<Descriptor> lock_directory_of(const std::string& file) {
     return descriptor;
 }
 
-// An absent file gives an empty text.
-Result<std::string> read_if_there(const std::string& file) {
-    auto text = read_file(file);
-    if (!text && text.error().code == ErrorCode::not_found) return std::string();
-    return text;
+Result<std::string> read_or_empty(const std::string& file) {
+    PGHERD_TRY(auto text, read_if_there(file));
+    return std::move(text).value_or("");
 }
 
 // Writes the file if its text is another one than that which was read.
@@ -56,8 +54,8 @@ class KeptAuthorities {
   public:
     static Result<KeptAuthorities> load(const AuthorityFiles& files) {
         KeptAuthorities loaded(files);
-        PGHERD_TRY(loaded.certificates_, read_if_there(files.certificates));
-        PGHERD_TRY(loaded.keys_, read_if_there(files.key));
+        PGHERD_TRY(loaded.certificates_, read_or_empty(files.certificates));
+        PGHERD_TRY(loaded.keys_, read_or_empty(files.key));
         PGHERD_TRY(loaded.all_, Authorities::read(loaded.certificates_, loaded.keys_, files.certificates));
         return loaded;
     }
@@ -98,9 +96,9 @@ class TendedMember {
   public:
     static Result<TendedMember> load(const MemberFiles& files) {
         TendedMember loaded(files);
-        PGHERD_TRY(loaded.authorities_, read_if_there(files.authorities));
-        PGHERD_TRY(loaded.held_.key, read_if_there(files.key));
-        PGHERD_TRY(const std::string own, read_if_there(files.certificate));
+        PGHERD_TRY(loaded.authorities_, read_or_empty(files.authorities));
+        PGHERD_TRY(loaded.held_.key, read_or_empty(files.key));
+        PGHERD_TRY(const std::string own, read_or_empty(files.certificate));
         if (own.empty()) return loaded;
         PGHERD_TRY(const auto certificates, read_certificates(own, files.certificate));
         loaded.held_.certificate = certificates.front();

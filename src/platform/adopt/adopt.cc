@@ -11,12 +11,12 @@
 #include <sys/stat.h>
 
 #include "cluster/patroni/dynamic_config.h"
+#include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 #include "platform/local/user.h"
 #include "postgres/config/adoption.h"
 #include "postgres/host/binaries.h"
-#include "postgres/host/file_operations.h"
 
 namespace pgherd::adopt {
 namespace {
@@ -52,8 +52,8 @@ void check_place(Plan& plan, const std::string& target) {
 }
 
 Result<bool> has_signal_file(const std::string& data_dir) {
-    PGHERD_TRY(const bool standby, postgres::is_there(data_dir + "/standby.signal"));
-    return standby ? true : postgres::is_there(data_dir + "/recovery.signal");
+    PGHERD_TRY(const bool standby, is_there(data_dir + "/standby.signal"));
+    return standby ? true : is_there(data_dir + "/recovery.signal");
 }
 
 void check_instance(Plan& plan, const AgentConfig& member, const DynamicConfig& first) {
@@ -97,7 +97,7 @@ Status carry_rules(Plan& plan, const AgentConfig& member, const std::vector<std:
     const auto present = entries_of(plan.instance.access_file("hba_file", "pg_hba.conf"));
     const std::string ident_file = plan.instance.access_file("ident_file", "pg_ident.conf");
     const auto maps =
-        postgres::is_there(ident_file).value_or(true) ? entries_of(ident_file) : std::vector<std::string>();
+        is_there(ident_file).value_or(true) ? entries_of(ident_file) : std::vector<std::string>();
     PGHERD_TRY(plan.added,
                added_rules(member.postgres, present.value_or(std::vector<std::string>()), networks));
     if (!present || !maps) {
@@ -119,9 +119,9 @@ Status write_into_data_dir(const Plan& plan) {
     const PlainInstance& instance = plan.instance;
     for (const char* name : {"/postgresql.conf", "/pg_hba.conf", "/pg_ident.conf"}) {
         const std::string file = instance.data_dir + name, former = file + std::string(kFormerFile);
-        PGHERD_TRY(const bool is_kept, postgres::is_there(former));
+        PGHERD_TRY(const bool is_kept, is_there(former));
         if (is_kept) continue;
-        PGHERD_TRY(const auto text, postgres::read_if_there(file));
+        PGHERD_TRY(const auto text, read_if_there(file));
         if (text) PGHERD_CHECK(write_file_atomically(former, *text));
     }
     // An agent fills an empty store from this file.
@@ -130,7 +130,7 @@ Status write_into_data_dir(const Plan& plan) {
     // Only postgresql.conf tells where access files of other names are, and it is about to forget that.
     for (const auto& [parameter, name] :
          {std::pair{"hba_file", "pg_hba.conf"}, {"ident_file", "pg_ident.conf"}}) {
-        PGHERD_TRY(const auto text, postgres::read_if_there(instance.access_file(parameter, name)));
+        PGHERD_TRY(const auto text, read_if_there(instance.access_file(parameter, name)));
         if (text) PGHERD_CHECK(write_file_atomically(Path(instance.data_dir) / name, *text));
     }
     PGHERD_CHECK(write_file_atomically(instance.data_dir + "/postgresql.conf",

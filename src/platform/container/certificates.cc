@@ -7,20 +7,13 @@
 #include <fmt/format.h>
 
 #include "cluster/spec/care.h"
+#include "lib/base/files.h"
 #include "lib/x509/tending.h"
 
 namespace pgherd::container {
 namespace {
 
 namespace fs = std::filesystem;
-
-// A member that took an error for a missing file would start with another CA, or without TLS.
-Result<bool> is_there(const std::string& file) {
-    std::error_code error;
-    const bool there = fs::exists(file, error);
-    if (error) return fail(fmt::format("cannot examine {}: {}", file, error.message()));
-    return there;
-}
 
 // As cert-manager and `kubectl create secret tls` name them. Such a certificate cannot know the address of a
 // pod.

@@ -80,7 +80,7 @@ Status make_parents(const fs::path& dir, const User& user) {
     fs::path part;
     for (const auto& name : dir.parent_path()) {
         part /= name;
-        PGHERD_TRY(const bool there, postgres::is_there(part));
+        PGHERD_TRY(const bool there, is_there(part));
         if (there) continue;
         if (::mkdir(part.c_str(), 0700) != 0 || (user.change && ::chmod(part.c_str(), 0755) != 0))
             return std::unexpected(cannot("create", part));

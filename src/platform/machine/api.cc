@@ -14,7 +14,6 @@
 #include "platform/roster/render.h"
 #include "platform/roster/token.h"
 #include "platform/systemd/render_machine.h"
-#include "postgres/host/file_operations.h"
 
 namespace pgherd::machine {
 namespace {
@@ -88,7 +87,7 @@ Status add_credentials(Admission& admission) {
 Async<Admission> admission_for(Keeper& keeper, Application application) {
     PGHERD_CO_CHECK(co_await keeper.update([&](Roster& roster) { return consider(roster, application); }));
     Admission admission{keeper.home().identity.cluster, keeper.home().roster, own_etcd_store()};
-    PGHERD_CO_TRY(const auto sandbox, postgres::read_if_there(kSandboxDropIn));
+    PGHERD_CO_TRY(const auto sandbox, read_if_there(kSandboxDropIn));
     admission.sandbox = application.machine.witness || !trim(sandbox.value_or("")).empty();
     if (!application.machine.witness) PGHERD_CO_CHECK(add_credentials(admission));
     co_return admission;

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "cluster/patroni/agent_config.h"
+#include "lib/base/files.h"
 #include "platform/machine/network.h"
 #include "platform/roster/layout.h"
 #include "platform/systemd/render_machine.h"
@@ -26,11 +27,11 @@ Result<T> load_json(const std::string& path) {
 }  // namespace
 
 Result<bool> is_set_up() {
-    return postgres::is_there(kMachineLayer);
+    return is_there(kMachineLayer);
 }
 
 Status check_not_removed() {
-    PGHERD_TRY(const bool removed, postgres::is_there(kRemovedFile));
+    PGHERD_TRY(const bool removed, is_there(kRemovedFile));
     if (removed)
         return fail(
             "this machine was removed from its cluster; run `pgherd machine reset` before you use it again");

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "lib/eventloop/answer_of.h"
 #include "lib/http/ask.h"
@@ -15,8 +16,6 @@
 #include "platform/roster/layout.h"
 #include "platform/roster/render.h"
 #include "platform/systemd/render_machine.h"
-#include "postgres/host/file_operations.h"
-#include "postgres/host/identity.h"
 
 namespace pgherd::machine {
 namespace {
@@ -30,8 +29,8 @@ std::string etcd_path(const Roster& roster, std::string_view name) {
 
 // An unreadable directory is an error: mistaking it for an empty one would discard etcd's data.
 Result<EtcdData> etcd_data(const Roster& roster) {
-    PGHERD_TRY(const bool present, postgres::is_there(etcd_path(roster, "data/member/wal")));
-    PGHERD_TRY(const bool configured, postgres::is_there(etcd_path(roster, "etcd.yml")));
+    PGHERD_TRY(const bool present, is_there(etcd_path(roster, "data/member/wal")));
+    PGHERD_TRY(const bool configured, is_there(etcd_path(roster, "etcd.yml")));
     return present ? EtcdData::present : configured ? EtcdData::configured : EtcdData::none;
 }
 
@@ -149,7 +148,7 @@ Async<JsonObject> OwnEtcd::call(std::string path, JsonObject body, etcd::Repeat 
 
 Status OwnEtcd::configure(const Roster& roster, const EtcdMembers& members) const {
     JsonObject config = etcd_config(roster, self_, members, etcd_path(roster, "data"));
-    PGHERD_TRY(const auto text, postgres::read_if_there(kEtcdOverrides));
+    PGHERD_TRY(const auto text, read_if_there(kEtcdOverrides));
     if (text) {
         PGHERD_TRY(const Json overrides, parse_yaml(*text, kEtcdOverrides));
         if (!overrides.is_object() && !overrides.is_null())

@@ -24,7 +24,6 @@
 #include "lib/base/time.h"
 #include "postgres/backups/line.h"
 #include "postgres/backups/wal_file.h"
-#include "postgres/host/file_operations.h"
 #include "postgres/host/old_copies.h"
 #include "postgres/host/tablespaces.h"
 
@@ -309,6 +308,15 @@ Result<std::optional<LockFile>> read_lock_file(const std::string& data_dir) {
 
 Result<std::optional<pid_t>> running_postmaster(const std::string& data_dir) {
     return worker(data_dir, 1);
+}
+
+Status check_stopped(const std::string& data_dir) {
+    const auto postmaster = running_postmaster(data_dir);
+    if (!postmaster)
+        return std::unexpected(with_context(postmaster.error(), "cannot tell whether PostgreSQL is running"));
+    if (!*postmaster) return {};
+    return fail(
+        fmt::format("PostgreSQL is still running in {} (PID {}); stop it first", data_dir, **postmaster));
 }
 
 Result<std::optional<pid_t>> running_single_user(const std::string& data_dir) {

@@ -76,6 +76,8 @@ Result<std::optional<LockFile>> read_lock_file(const std::string& data_dir);
 Result<std::optional<pid_t>> running_postmaster(const std::string& data_dir);
 // The same for a server in single-user mode, which an administrator or pg_rewind has started.
 Result<std::optional<pid_t>> running_single_user(const std::string& data_dir);
+// Fails unless it is certain that no postmaster works in this data directory.
+Status check_stopped(const std::string& data_dir);
 // Removes lock files that a former server of this directory has left here and beside its sockets. PostgreSQL
 // would refuse to start if their process number belongs to another program by now (after a reboot, or in a
 // new container on old volumes), or if one is damaged.

@@ -106,13 +106,6 @@ bool exists(const std::string& path) {
     return ::access(path.c_str(), F_OK) == 0;
 }
 
-Result<bool> is_there(const std::string& path) {
-    struct stat info{};
-    if (::stat(path.c_str(), &info) == 0) return true;
-    if (errno == ENOENT) return false;
-    return cannot("stat", path);
-}
-
 Status remove_file(const std::string& path) {
     if (::unlink(path.c_str()) != 0 && errno != ENOENT) return cannot("remove", path);
     return {};

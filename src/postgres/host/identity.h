@@ -36,11 +36,8 @@ Status make_directory(const Identity& identity, const std::string& path, mode_t 
 // file has that content already.
 Status write_file(const Identity& identity, const std::string& path, std::string_view content,
                   mode_t mode = 0600, Sync sync = Sync::now);
-// False also if the answer is not known, so no decision about data may depend on a false.
+// False also if the answer is not known, so decisions about data use `is_there`.
 bool exists(const std::string& path);
-// Use this one where a wrong answer does harm: it fails if the answer is not known now (permissions, memory,
-// I/O).
-Result<bool> is_there(const std::string& path);
 Status remove_file(const std::string& path);  // absent = done
 
 // The file of this path is removed at the end of the scope.

@@ -6,7 +6,6 @@
 #include "lib/base/text.h"
 #include "lib/json/fields.h"
 #include "lib/json/json.h"
-#include "postgres/host/file_operations.h"
 
 namespace pgherd::postgres {
 namespace {

@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include "lib/base/files.h"
-#include "postgres/host/file_operations.h"
 #include "postgres/host/limits.h"
 #include "postgres/host/tablespaces.h"
 

@@ -16,7 +16,6 @@
 #include "lib/base/files.h"
 #include "lib/base/process_info.h"
 #include "lib/base/text.h"
-#include "postgres/host/file_operations.h"
 #include "postgres/host/identity.h"
 
 namespace pgherd::postgres {

@@ -2,7 +2,6 @@
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "postgres/host/child.h"
-#include "postgres/host/file_operations.h"
 #include "postgres/operations/checkpoints.h"
 #include "postgres/sql/own_session.h"
 #include "postgres/wal/wal_files.h"

@@ -1,6 +1,7 @@
 // Makes space for a clone by removing the old copy, unless that may have commits which the source lacks.
 #include <fmt/format.h>
 
+#include "lib/base/files.h"
 #include "postgres/host/controldata.h"
 #include "postgres/host/datadir.h"
 #include "postgres/host/old_copies.h"

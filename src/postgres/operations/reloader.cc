@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "cluster/model/default_ports.h"
+#include "lib/base/files.h"
 #include "lib/base/text.h"
 
 namespace pgherd::postgres {

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "lib/base/assert.h"
+#include "lib/base/files.h"
 #include "postgres/backups/line.h"
 #include "postgres/host/controldata.h"
 #include "postgres/host/datadir.h"

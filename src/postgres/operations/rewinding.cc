@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/files.h"
 #include "postgres/config/rendering.h"
 #include "postgres/formats/rewind_relay.h"
 #include "postgres/host/child.h"

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "cluster/model/wal_dir.h"
+#include "lib/base/files.h"
 #include "lib/base/port_use.h"
 #include "lib/eventloop/file_events.h"
 #include "postgres/config/archive.h"

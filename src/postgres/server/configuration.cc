@@ -20,7 +20,6 @@
 #include "postgres/config/volume_defaults.h"
 #include "postgres/host/conf_file.h"
 #include "postgres/host/datadir.h"
-#include "postgres/host/file_operations.h"
 #include "postgres/host/limits.h"
 #include "postgres/upgrade/parameters.h"
 

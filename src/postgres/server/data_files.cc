@@ -6,6 +6,7 @@
 
 #include "cluster/model/wal_dir.h"
 #include "lib/base/assert.h"
+#include "lib/base/files.h"
 #include "lib/eventloop/call_on.h"
 #include "lib/eventloop/worker.h"
 #include "postgres/config/rendering.h"

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "postgres/config/rendering.h"
 #include "postgres/host/datadir.h"

@@ -21,7 +21,6 @@
 #include "postgres/config/rendering.h"
 #include "postgres/formats/slot_file.h"
 #include "postgres/host/datadir.h"
-#include "postgres/host/file_operations.h"
 #include "postgres/server/slots.h"
 #include "postgres/wal/room.h"
 

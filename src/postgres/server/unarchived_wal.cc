@@ -14,7 +14,6 @@
 #include "postgres/backups/catalog.h"
 #include "postgres/config/archive.h"
 #include "postgres/host/child.h"
-#include "postgres/host/file_operations.h"
 #include "postgres/wal/wal_files.h"
 
 namespace pgherd::postgres {

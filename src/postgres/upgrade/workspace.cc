@@ -15,7 +15,6 @@
 #include "lib/json/fields.h"
 #include "lib/json/json.h"
 #include "postgres/host/datadir.h"
-#include "postgres/host/file_operations.h"
 
 namespace pgherd::postgres::upgrade {
 namespace {

@@ -5,7 +5,6 @@
 #include <fmt/format.h>
 
 #include "lib/base/files.h"
-#include "postgres/host/file_operations.h"
 
 namespace pgherd::postgres {
 

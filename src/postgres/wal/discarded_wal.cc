@@ -7,7 +7,6 @@
 
 #include "lib/base/files.h"
 #include "lib/base/text.h"
-#include "postgres/host/file_operations.h"
 #include "postgres/wal/room.h"
 #include "postgres/wal/stored_wal.h"
 

@@ -6,6 +6,7 @@
 
 #include <fcntl.h>
 
+#include "lib/base/files.h"
 #include "postgres/formats/slot_file.h"
 #include "postgres/host/identity.h"
 #include "postgres/host/limits.h"

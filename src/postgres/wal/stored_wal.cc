@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "lib/base/files.h"
 #include "postgres/backups/line.h"
 #include "postgres/backups/wal_file.h"
 #include "postgres/formats/wal_format.h"

@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "lib/base/descriptor.h"
+#include "lib/base/files.h"
 #include "postgres/formats/wal_reader.h"
 #include "postgres/host/datadir.h"
-#include "postgres/host/identity.h"
 #include "postgres/wal/wal_directory.h"
 
 namespace pgherd::postgres {

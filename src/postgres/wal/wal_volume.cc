@@ -16,7 +16,6 @@
 #include "lib/base/text.h"
 #include "postgres/backups/wal_file.h"
 #include "postgres/host/datadir.h"
-#include "postgres/host/file_operations.h"
 #include "postgres/upgrade/workspace.h"
 
 namespace pgherd::postgres {

@@ -13,6 +13,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/descriptor.h"
+#include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "postgres/config/archive.h"
 #include "postgres/formats/wal_confinement.h"

@@ -8,7 +8,6 @@
 #include "postgres/backups/former_versions.h"
 #include "postgres/backups/wal_file.h"
 #include "postgres/config/archive.h"
-#include "postgres/host/file_operations.h"
 #include "postgres/host/lineage.h"
 
 namespace pgherd::steward {
@@ -19,7 +18,7 @@ std::string ownership_note(const Tools& tools, std::uint64_t system_id) {
 }
 
 Result<std::optional<care::Seal>> read_note(const std::string& path) {
-    PGHERD_TRY(const auto text, postgres::read_if_there(path));
+    PGHERD_TRY(const auto text, read_if_there(path));
     const auto seal = care::read_seal(text.value_or(""));
     return seal ? std::optional(*seal) : std::nullopt;
 }
@@ -38,7 +37,7 @@ Result<std::set<std::string>> waiting_in(const std::string& directory) {
          entry.increment(error)) {
         if (entry->path().extension() != ".ready") continue;
         const std::string name = entry->path().stem();
-        PGHERD_TRY(const bool there, postgres::is_there(fmt::format("{}/{}", directory, name)));
+        PGHERD_TRY(const bool there, is_there(fmt::format("{}/{}", directory, name)));
         if (there) names.insert(name);
     }
     if (error && error != std::errc::no_such_file_or_directory)

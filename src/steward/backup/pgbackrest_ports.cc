@@ -147,7 +147,7 @@ BackupWork::Exchange PgBackRestPorts::exchange(const Restored& restored) const {
     const std::string beside = postgres::restored_path(data);
     if (const auto history = postgres::read_history(data, Timeline{restored.timeline});
         history && !history->empty())
-        return postgres::is_there(beside).value_or(true) ? Exchange::unfinished : Exchange::done;
+        return is_there(beside).value_or(true) ? Exchange::unfinished : Exchange::done;
     return tools_.is_upgraded_from(postgres::data_version(beside).value_or(0).value_or(0))
                ? Exchange::outdated
                : Exchange::pending;

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "postgres/backups/diagnosis.h"
 #include "postgres/host/child.h"

@@ -44,7 +44,7 @@ care::OwnersHome look_for_home(const std::string& home, const StoreConfig& own) 
     const std::string machine = on_this_machine();
     if (!home.ends_with(machine)) return care::OwnersHome::unknown;
     if (home == home_of(own)) return care::OwnersHome::gone;
-    const auto there = postgres::is_there(home.substr(0, home.size() - machine.size()));
+    const auto there = is_there(home.substr(0, home.size() - machine.size()));
     if (!there) return care::OwnersHome::unknown;
     return *there ? care::OwnersHome::there : care::OwnersHome::gone;
 }

@@ -4,10 +4,10 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "postgres/backups/former_versions.h"
 #include "postgres/host/datadir.h"
-#include "postgres/host/file_operations.h"
 #include "postgres/sql/import_names.h"
 #include "steward/backup/wal_queue.h"
 
@@ -101,8 +101,8 @@ Async<void> Restore::clear(const Tools& tools) {
     // An agent that was killed may have left this mark in data that has taken over.
     PGHERD_CO_CHECK(postgres::remove_file(postgres::restored_mark(data)));
     std::vector<std::string> places{place_of_draft(tools)};
-    PGHERD_CO_TRY(const bool marked, postgres::is_there(postgres::restored_mark(restored)));
-    PGHERD_CO_TRY(const bool there, postgres::is_there(restored));
+    PGHERD_CO_TRY(const bool marked, is_there(postgres::restored_mark(restored)));
+    PGHERD_CO_TRY(const bool there, is_there(restored));
     if (marked)
         places.push_back(restored);
     else if (there)
@@ -178,8 +178,7 @@ Async<Restored> Restore::run(api::Order order, Repositories repositories) {
 // none, which must be the one that was claimed.
 Status Restore::copy_histories(Timeline from, Timeline present) const {
     for (Timeline timeline{2}; timeline <= present; ++timeline.value) {
-        PGHERD_TRY(const auto text,
-                   postgres::read_if_there(postgres::history_path(tools_.data_dir(), timeline)));
+        PGHERD_TRY(const auto text, read_if_there(postgres::history_path(tools_.data_dir(), timeline)));
         if (text) PGHERD_CHECK(tools_.write_file(postgres::history_path(draft_.place(), timeline), *text));
     }
     PGHERD_TRY(const auto identity, tools_.identity());

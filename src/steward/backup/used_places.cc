@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "postgres/host/file_operations.h"
+#include "lib/base/files.h"
 #include "postgres/host/identity.h"
 
 namespace pgherd::steward {
@@ -13,7 +13,7 @@ void fields(Codec& codec, UsedPlaces::Note& note) {
 }
 
 Result<UsedPlaces::Note> UsedPlaces::read() const {
-    PGHERD_TRY(const auto text, postgres::read_if_there(path()));
+    PGHERD_TRY(const auto text, read_if_there(path()));
     return parse_as<Note>(text.value_or("")).value_or(Note{});
 }
 

@@ -5,9 +5,9 @@
 #include <boost/asio/experimental/awaitable_operators.hpp>
 #include <fmt/format.h>
 
+#include "lib/base/files.h"
 #include "lib/json/fields.h"
 #include "postgres/backups/schedule.h"
-#include "postgres/host/file_operations.h"
 #include "steward/backup/backup_duty.h"
 #include "steward/backup/schedule.h"
 #include "steward/backup/verify_run.h"
@@ -225,7 +225,7 @@ Async<void> VerifyDuty::clear() const {
 }
 
 Status VerifyDuty::read_outcome() {
-    PGHERD_TRY(const auto text, postgres::read_if_there(outcome_file(tools_.settings)));
+    PGHERD_TRY(const auto text, read_if_there(outcome_file(tools_.settings)));
     const auto kept = parse_as<Kept>(text.value_or(""));
     if (!kept) return {};  // nothing was verified here, or the file is damaged
     served_ = parse_iso(kept->served).value_or(served_);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "lib/base/descriptor.h"
+#include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "lib/json/codec.h"
 #include "lib/process/start_process.h"
@@ -19,7 +20,6 @@
 #include "postgres/backups/diagnosis.h"
 #include "postgres/backups/wal_file.h"
 #include "postgres/formats/wal_confinement.h"
-#include "postgres/host/file_operations.h"
 
 namespace pgherd::steward {
 namespace {
@@ -92,7 +92,7 @@ std::vector<WalFetch::Source> WalFetch::unlisted() const {
 Result<std::vector<WalFetch::Source>> WalFetch::sources_of(const care::WalFile& file) const {
     const auto next = care::WalFile::named(plan_.next);
     if (next && file >= *next && file.timeline == next->timeline) return unlisted();
-    PGHERD_TRY(const auto list, postgres::read_if_there(path("/" + file.folder())));
+    PGHERD_TRY(const auto list, read_if_there(path("/" + file.folder())));
     std::vector<Source> sources;
     for (const std::string& line : split(list.value_or(""), '\n'))
         if (const auto words = split(line, ' '); words.size() == 3 && words[0] == name_)
@@ -136,7 +136,7 @@ Status WalFetch::get_sound(const Source& source) const {
 
 // PostgreSQL also asks for the histories of earlier timelines, and to find an unused number.
 Result<bool> WalFetch::history() const {
-    PGHERD_TRY(const auto text, postgres::read_if_there(path("/" + name_)));
+    PGHERD_TRY(const auto text, read_if_there(path("/" + name_)));
     if (text) {
         PGHERD_CHECK(write_file_atomically(file_, *text, 0600, std::nullopt, Sync::later));
         return true;

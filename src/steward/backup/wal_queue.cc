@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/files.h"
 #include "postgres/host/datadir.h"
 #include "postgres/host/server_processes.h"
 
@@ -56,7 +57,7 @@ void WalQueue::wake_archiver() const {
 }
 
 asio::awaitable<bool> WalQueue::await_archived(care::WalFile file, Instant deadline) const {
-    while (postgres::is_there(status_path(file.name() + ".ready")).value_or(true)) {
+    while (is_there(status_path(file.name() + ".ready")).value_or(true)) {
         if (boottime_now() >= deadline) co_return false;
         co_await pause_for(std::chrono::milliseconds(25));
     }

@@ -6,7 +6,6 @@
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "postgres/formats/data_page.h"
-#include "postgres/host/file_operations.h"
 #include "postgres/host/identity.h"
 #include "steward/checks/peer_files.h"
 #include "steward/checks/shared_tablespaces.h"
@@ -224,7 +223,7 @@ Async<void> DamageWatch::review(sql::Connection* peer) {
 }
 
 Status DamageWatch::load() {
-    PGHERD_TRY(const auto text, postgres::read_if_there(ledger_path(tools_)));
+    PGHERD_TRY(const auto text, read_if_there(ledger_path(tools_)));
     saved_ = text.value_or("{}");
     ledger_ = parse_as<DamageLedger>(saved_).value_or(DamageLedger{});
     return {};

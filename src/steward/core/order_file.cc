@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "lib/base/files.h"
-#include "postgres/host/file_operations.h"
 #include "postgres/host/identity.h"
 #include "steward/core/tools.h"
 
@@ -15,7 +14,7 @@ class OrdersOnDisk final : public OrderFile {
     OrdersOnDisk(const Settings& settings, std::string_view duty) : settings_(settings), duty_(duty) {}
 
     Result<std::string> read() const override {
-        PGHERD_TRY(const auto text, postgres::read_if_there(path()));
+        PGHERD_TRY(const auto text, read_if_there(path()));
         return text.value_or("");
     }
 

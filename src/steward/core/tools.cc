@@ -110,10 +110,4 @@ std::string server_instance(const std::string& data_dir) {
     return lines.size() > 2 ? lines[0] + " " + lines[2] : "";
 }
 
-Status remove_tree(const std::string& path) {
-    std::error_code error;
-    std::filesystem::remove_all(path, error);
-    return error ? fail(fmt::format("cannot remove {}: {}", path, error.message())) : Status{};
-}
-
 }  // namespace pgherd::steward

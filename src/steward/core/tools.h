@@ -59,7 +59,5 @@ Async<std::unique_ptr<sql::Connection>> connect_as_superuser(const AgentConfig& 
 std::string own_program();
 // The process ID and the start time of the server that runs in this directory. Empty if none does.
 std::string server_instance(const std::string& data_dir);
-// Removes a directory with its contents. It need not exist.
-Status remove_tree(const std::string& path);
 
 }  // namespace pgherd::steward

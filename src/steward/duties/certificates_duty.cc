@@ -10,7 +10,6 @@
 #include "lib/eventloop/call_on.h"
 #include "lib/x509/certificate.h"
 #include "lib/x509/tending.h"
-#include "postgres/host/identity.h"
 
 namespace pgherd::steward {
 namespace {
@@ -139,7 +138,7 @@ Async<bool> CertificatesDuty::bring_into_force(TlsFiles users) {
     const std::string stamp = file_stamp(
         std::array{settings.tls_cert_file, settings.tls_key_file, users.cert_file, users.key_file});
     if (stamp == in_force_) co_return true;
-    PGHERD_CO_TRY(const bool runs, postgres::is_there(settings.agent.postgres.data_dir + "/postmaster.pid"));
+    PGHERD_CO_TRY(const bool runs, is_there(settings.agent.postgres.data_dir + "/postmaster.pid"));
     if (runs) {
         const Instant deadline = after(kServerPatience);
         const auto session = co_await tools_.connect("postgres", deadline);

@@ -5,10 +5,10 @@
 #include <fmt/format.h>
 
 #include "cluster/model/server_version.h"
+#include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "lib/http/url.h"
 #include "lib/json/codec.h"
-#include "postgres/host/file_operations.h"
 #include "postgres/host/identity.h"
 #include "postgres/sql/connection.h"
 #include "steward/policy/accounts.h"
@@ -197,7 +197,7 @@ Async<void> CollationsDuty::list_databases() {
 
 Status CollationsDuty::turn_page(int major) {
     if (ledger_.present.major == 0) {
-        PGHERD_TRY(const auto text, postgres::read_if_there(file("json")));
+        PGHERD_TRY(const auto text, read_if_there(file("json")));
         ledger_ = parse_as<CollationLedger>(text.value_or("")).value_or(CollationLedger{});
     }
     former_ends_ = after(kBetweenCollationVisits);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "lib/base/descriptor.h"
+#include "lib/base/files.h"
 #include "postgres/host/datadir.h"
 #include "postgres/host/limits.h"
 #include "postgres/host/old_copies.h"
@@ -53,8 +54,8 @@ Status add_volume(VolumesSeen& seen, const std::string& path, std::string holds)
 care::LocalServer local_server(const std::string& data_dir) {
     if (!postgres::running_postmaster(data_dir).value_or(std::nullopt)) return care::LocalServer::down;
     const auto lock = postgres::read_lock_file(data_dir).value_or(std::nullopt);
-    const bool recovers = postgres::is_there(data_dir + "/standby.signal").value_or(true) || !lock ||
-                          lock->status == "starting";
+    const bool recovers =
+        is_there(data_dir + "/standby.signal").value_or(true) || !lock || lock->status == "starting";
     return recovers ? care::LocalServer::in_recovery : care::LocalServer::primary;
 }
 

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "lib/base/descriptor.h"
+#include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "postgres/host/binaries.h"
 #include "postgres/host/child.h"
@@ -23,10 +24,8 @@ SELECT format('--%s=%s', name, setting) FROM pg_settings WHERE name IN ('shared_
 
 class ScratchDirectory {
   public:
-    explicit ScratchDirectory(std::string path) : path_(std::move(path)) {
-        std::ignore = steward::remove_tree(path_);
-    }
-    ~ScratchDirectory() { std::ignore = steward::remove_tree(path_); }
+    explicit ScratchDirectory(std::string path) : path_(std::move(path)) { std::ignore = remove_tree(path_); }
+    ~ScratchDirectory() { std::ignore = remove_tree(path_); }
     ScratchDirectory(const ScratchDirectory&) = delete;
     ScratchDirectory& operator=(const ScratchDirectory&) = delete;
     const std::string& path() const { return path_; }

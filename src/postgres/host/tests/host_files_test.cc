@@ -8,6 +8,7 @@
 
 #include "lib/base/files.h"
 #include "postgres/host/child.h"
+#include "postgres/host/datadir.h"
 #include "postgres/host/limits.h"
 #include "postgres/host/log_rotation.h"
 #include "postgres/host/mounts.h"
@@ -80,6 +81,15 @@ TEST_F(HostFiles, AVolumeWhoseRecordCannotBeExaminedIsNotTakenForMounted) {
     EXPECT_TRUE(check_mounted(root_ + "/volume/data", tables));
     std::filesystem::create_symlink(record, record);  // stat() fails with ELOOP
     EXPECT_FALSE(check_mounted(root_ + "/volume/data", tables));
+}
+
+TEST_F(HostFiles, AServerWhoseLockFileCannotBeReadIsNotTakenForStopped) {
+    EXPECT_TRUE(check_stopped(root_));
+    const std::string lock = root_ + "/postmaster.pid";
+    std::filesystem::create_symlink(lock, lock);  // open() fails with ELOOP
+    const Status stopped = check_stopped(root_);
+    ASSERT_FALSE(stopped);
+    EXPECT_TRUE(stopped.error().message.starts_with("cannot tell whether PostgreSQL is running"));
 }
 
 TEST_F(HostFiles, ALogIsRotatedUnderItsWriterAndStaysBounded) {
