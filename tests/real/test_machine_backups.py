@@ -8,6 +8,12 @@ from herdtest.s3 import S3Server
 from herdtest.waiting import wait_for
 
 
+def reads(primary, standby):
+    """Whether a backup is taken from the standby. It uses the primary while the standby lags or has not started its server."""
+    said = primary.run("pgherd ctl backup").stdout
+    return f"from {standby}" in said and "from the primary" not in said
+
+
 @pytest.fixture
 def cluster(tmp_path, request):
     """db1 leads, and its backups read db2."""
@@ -24,7 +30,7 @@ def cluster(tmp_path, request):
         cluster.init(db1, f"--etcd {etcd.endpoint}", backup={"repositories": {"s3": repository}}, pooler=False, monitoring=False)
         cluster.join(db2)
         cluster.wait_healthy()
-        wait_for("a backup from the standby", lambda: "from db2" in db1.run("pgherd ctl backup").stdout, 90)
+        wait_for("a backup from the standby", lambda: reads(db1, db2), 90)
         yield cluster
 
 
@@ -48,6 +54,32 @@ def test_a_primary_that_vanishes_in_a_backup_does_not_block_the_backups_of_the_s
     backup.communicate()
     wait_for("the promotion", lambda: cluster.site.psql(cluster.dsn(5432, [db2]), "select pg_is_in_recovery()") == "f", 60)
     assert "is complete" in db2.run("pgherd ctl backup").stdout
+
+
+@pytest.fixture
+def db3(cluster):
+    cluster.join(*cluster.boot("db3"))
+    cluster.wait_healthy()
+    return cluster.machines[-1]
+
+
+def test_a_primary_that_hangs_in_a_backup_does_not_block_the_backups_from_a_standby_that_stays_one(cluster, db3):
+    db1, db2, _ = cluster.machines
+    db2.run("echo 'tags: {nofailover: true}' >>/etc/pgherd/agent.yml; systemctl restart pgherd")
+    wait_for("a backup from the standby", lambda: reads(db1, db2))
+    backup = stall_a_backup(db1)
+    db1.run("systemctl kill --signal=STOP pgherd")
+    backup.kill()
+    backup.communicate()
+    wait_for("the promotion", lambda: cluster.site.psql(cluster.dsn(5432, [db3]), "select pg_is_in_recovery()") == "f")
+    wait_for("a backup from the standby", lambda: reads(db3, db2))
+
+
+def test_a_standby_lends_its_files_to_a_member_that_joined_after_it(cluster, db3):
+    db1, db2, _ = cluster.machines
+    cluster.switch_to(db3)
+    db1.power_off()
+    wait_for("a backup from the standby", lambda: reads(db3, db2))
 
 
 def test_a_backup_starts_again_from_the_primary_if_the_standby_vanishes(cluster):

@@ -31,7 +31,7 @@ std::vector<std::string> certificates_of(const Settings& settings) {
     return {settings.backup_tls.cert_file, settings.backup_tls.ca_file};
 }
 
-supervise::Service service(const Settings& settings) {
+supervise::Service service(const Settings& settings, const std::string& primary) {
     supervise::Service service;
     service.summary = "lends the files of this member to backups";
     service.startup = "disabled";  // so that a replan does not start one that was stopped
@@ -41,6 +41,7 @@ supervise::Service service(const Settings& settings) {
     service.environment["PGPASSFILE"] = postgres::password_file_path(settings.agent);
     service.environment["PGOPTIONS"] = PgBackRest::session_settings(settings.agent);
     service.environment["CERTIFICATE_WRITTEN"] = file_stamp(certificates_of(settings));
+    service.environment["PRIMARY"] = primary;
     service.owner.user = settings.service_user();
     return service;
 }
@@ -60,11 +61,16 @@ std::vector<api::ClusterMember> candidates(const Situation& now) {
 
 }  // namespace
 
+void BackupSource::note_primary(const Situation& now) {
+    const api::ClusterMember* other = now.beside_primary() ? nullptr : now.primary_member();
+    primary_ = other ? fmt::format("{} at {}", other->name, other->host) : primary_.value_or("");
+}
+
 asio::awaitable<void> BackupSource::follow_certificates() {
     const Settings& settings = tools_.settings;
     if (!settings.lends_files()) co_return;
     certificates_.watch(certificates_of(settings));
-    if (stopped_ || lent_ == service(settings)) co_return;
+    if (stopped_ || !primary_ || lent_ == service(settings, *primary_)) co_return;
     const Result<std::string> state = co_await services_.state(name_of_service(settings));
     stopped_ = state == "inactive";
     // A failure is tried again at the next pass, and reported by a standby.
@@ -75,7 +81,7 @@ Async<void> BackupSource::lend() {
     const Settings& settings = tools_.settings;
     if (!settings.lends_files()) co_return Status{};
     may_have_clients_ = true;
-    const supervise::Service wanted = service(settings);
+    const supervise::Service wanted = service(settings, primary_.value_or(""));
     if (lent_ == wanted) co_return Status{};
     stopped_ = false;
     // pgBackRest retries for some seconds before it exits, so its start would seem to have succeeded.

@@ -22,6 +22,10 @@ class BackupSource {
   public:
     explicit BackupSource(const Tools& tools) : tools_(tools) {}
 
+    // Call it once pgBackRest's configuration admits these members. A standby's server is restarted for each
+    // new primary, because it reads only at its start whom to admit, and because a process that still serves
+    // the former primary would keep the backup lock.
+    void note_primary(const Situation& now);
     // Restarts a running server whose certificate or CAs have changed, and wakes the duty when they do. The
     // server keeps running on a member that has become the primary.
     asio::awaitable<void> follow_certificates();
@@ -29,8 +33,8 @@ class BackupSource {
     Async<void> lend();
     // Afterwards it does not.
     Async<void> keep();
-    // Restarts the server, once after this member was a standby. A process that still serves a former primary
-    // would keep this member's backup lock. A lost machine is not noticed while data is in flight to it.
+    // Restarts the server, once after this member was a standby, to free the backup lock likewise. A lost
+    // machine is not noticed while data is in flight to it.
     Async<void> drop_clients();
     // For other members: where to ask, and what is where here.
     void show(api::DutyReport& shown) const;
@@ -47,6 +51,7 @@ class BackupSource {
     Services services_{tools_.loop, tools_.settings.outermost_supervisor()};
     WatchedFiles certificates_{tools_.loop, tools_.look_again};
     std::optional<supervise::Service> lent_;  // as it runs
+    std::optional<std::string> primary_;  // the last one besides this member; nothing before the first note
     bool may_have_clients_ = false;
     bool stopped_ = false;  // for certain; under an outer supervisor it outlives the whole member
 };

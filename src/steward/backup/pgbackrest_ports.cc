@@ -63,7 +63,10 @@ Async<std::string> PgBackRestPorts::place_for_repository() {
 
 Result<bool> PgBackRestPorts::configure(const Situation& now) {
     repositories_.note_site(now.config.site);
-    return repositories_.configure(now.care.backup, subjects(now, tools_.settings.backup_tls.cert_file));
+    PGHERD_TRY(const bool changed,
+               repositories_.configure(now.care.backup, subjects(now, tools_.settings.backup_tls.cert_file)));
+    source_.note_primary(now);
+    return changed;
 }
 
 // A former primary may have WAL left to archive, and the next primary must not have to wait for its permit.
