@@ -121,7 +121,7 @@ std::optional<std::string> error_in(std::string_view output) {
     if (error == std::string_view::npos) return std::nullopt;
     // What follows is the result of each retry, and lines of the log.
     std::string_view text = output.substr(error + 7);
-    for (const std::string_view end : {" P00   INFO: ", "] on retry ", " retries from "})
+    for (const std::string_view end : {" P00   INFO: ", " P00 DETAIL: ", "] on retry ", " retries from "})
         if (const auto at = text.find(end); at != std::string_view::npos)
             text = text.substr(0, text.rfind('\n', at));
     const std::string why = one_line(text);

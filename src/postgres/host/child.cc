@@ -92,11 +92,12 @@ std::string_view line_around(std::string_view text, std::size_t position) {
     return text.substr(text.find_last_of("\n\r") + 1);
 }
 
-// After an error, initdb and pg_basebackup go on to report what they are cleaning up.
+// After an error, PostgreSQL's programs print hints, and report what they are cleaning up.
 std::string_view line_with_cause(std::string_view text) {
     std::size_t cause = find_lack_of_space(text);
     if (cause == std::string_view::npos && line_around(text, text.size()).contains(": removing "))
         cause = std::min(text.find(": error: "), text.find("FATAL: "));
+    if (cause == std::string_view::npos) cause = text.rfind(": error: ");
     return line_around(text, cause);
 }
 

@@ -122,5 +122,12 @@ TEST(ChildResult, NamesTheCauseRatherThanTheCleanup) {
         EXPECT_EQ(describe(error), "exited with code 1: " + error);
 }
 
+TEST(ChildResult, NamesTheErrorRatherThanTheHintAfterIt) {
+    const std::string error =
+        "pg_basebackup: error: connection failed: FATAL:  password authentication failed";
+    EXPECT_EQ((ChildResult{1 << 8, error + "\npassword retrieved from file \".pgpass\"\n"}.describe()),
+              "exited with code 1: " + error);
+}
+
 }  // namespace
 }  // namespace pgherd::postgres
