@@ -108,3 +108,9 @@ def test_init_adopts_the_database_that_is_there_and_uses_an_external_etcd():
         stored = db1.run("etcdctl --endpoints 10.0.0.1:2379 get --prefix /").stdout
         assert "/pgherd-machines/shop/roster" in stored
         assert "PRIVATE KEY" not in stored
+
+
+def test_pooler_settings_need_none_of_the_systems_cas():
+    with joined.cluster(1, pooler={"settings": {"stats_period": 33}}) as cluster:
+        cluster.run("test ! -e /etc/ssl/certs/ca-certificates.crt")
+        cluster.run("grep -x 'stats_period = 33' /var/lib/pgherd/steward/pgbouncer.ini")

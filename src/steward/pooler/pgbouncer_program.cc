@@ -68,9 +68,11 @@ Async<PgBouncerProgram::Values> PgBouncerProgram::refused_among(Values settings,
             refused[name] = std::move(mistake);
     std::erase_if(settings, [&](const auto& setting) { return refused.contains(setting.first); });
     if (settings.empty()) co_return refused;
+    // Without a CA file PgBouncer would load the system's, which need not be installed.
     Values base;
     if (!certificates.empty())
         base = {{"client_tls_sslmode", "prefer"},
+                {"client_tls_ca_file", certificates.at(0)},
                 {"client_tls_cert_file", certificates.at(0)},
                 {"client_tls_key_file", certificates.at(1)}};
     PGHERD_CO_TRY(const std::string of_all, co_await refusal_of(settings, base));
