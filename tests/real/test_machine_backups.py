@@ -89,3 +89,11 @@ def test_a_backup_starts_again_from_the_primary_if_the_standby_vanishes(cluster)
     db1.run("pkill -CONT -f '[b]ackup:local'")
     output = backup.communicate(timeout=90)[0]
     assert "from the primary" in output and "is complete" in output
+
+
+def test_a_steward_stops_the_backup_server_that_its_predecessor_has_left(cluster):
+    db1, db2 = cluster.machines
+    db2.run("pgherd supervisor stop steward")
+    db1.run("pgherd ctl edit-config --yes --set pgherd.backup=null")
+    db2.run("pgherd supervisor start steward")
+    wait_for("the backup server to stop", lambda: not db2.run("ss -Hltn sport = 8432").stdout)

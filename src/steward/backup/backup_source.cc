@@ -19,6 +19,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::int64_t kMostLag = 64 * 1024 * 1024;  // the backup waits until the standby has caught up
+constexpr const char* kPrimary = "PRIMARY";
 
 // People who work with Juju know it by the name that postgresql-k8s gives it.
 std::string name_of_service(const Settings& settings) {
@@ -41,7 +42,7 @@ supervise::Service service(const Settings& settings, const std::string& primary)
     service.environment["PGPASSFILE"] = postgres::password_file_path(settings.agent);
     service.environment["PGOPTIONS"] = PgBackRest::session_settings(settings.agent);
     service.environment["CERTIFICATE_WRITTEN"] = file_stamp(certificates_of(settings));
-    service.environment["PRIMARY"] = primary;
+    service.environment[kPrimary] = primary;
     service.owner.user = settings.service_user();
     return service;
 }
@@ -62,26 +63,29 @@ std::vector<api::ClusterMember> candidates(const Situation& now) {
 }  // namespace
 
 void BackupSource::note_primary(const Situation& now) {
-    const api::ClusterMember* other = now.beside_primary() ? nullptr : now.primary_member();
-    primary_ = other ? fmt::format("{} at {}", other->name, other->host) : primary_.value_or("");
+    if (const api::ClusterMember* primary = now.primary_member(); primary && !now.beside_primary())
+        primary_ = fmt::format("{} at {}", primary->name, primary->host);
 }
 
 asio::awaitable<void> BackupSource::follow_certificates() {
     const Settings& settings = tools_.settings;
     if (!settings.lends_files()) co_return;
     certificates_.watch(certificates_of(settings));
-    if (stopped_ || !primary_ || lent_ == service(settings, *primary_)) co_return;
+    if (stopped_ || lent_ == service(settings, primary_)) co_return;
     const Result<std::string> state = co_await services_.state(name_of_service(settings));
     stopped_ = state == "inactive";
+    if (!state || stopped_) co_return;
+    // A steward that has just started must not interrupt a backup that reads this member.
+    if (!lent_) primary_ = (co_await services_.variable(name_of_service(settings), kPrimary)).value_or("");
     // A failure is tried again at the next pass, and reported by a standby.
-    if (state && !stopped_) std::ignore = co_await lend();
+    std::ignore = co_await lend();
 }
 
 Async<void> BackupSource::lend() {
     const Settings& settings = tools_.settings;
     if (!settings.lends_files()) co_return Status{};
     may_have_clients_ = true;
-    const supervise::Service wanted = service(settings, primary_.value_or(""));
+    const supervise::Service wanted = service(settings, primary_);
     if (lent_ == wanted) co_return Status{};
     stopped_ = false;
     // pgBackRest retries for some seconds before it exits, so its start would seem to have succeeded.

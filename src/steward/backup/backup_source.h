@@ -51,7 +51,7 @@ class BackupSource {
     Services services_{tools_.loop, tools_.settings.outermost_supervisor()};
     WatchedFiles certificates_{tools_.loop, tools_.look_again};
     std::optional<supervise::Service> lent_;  // as it runs
-    std::optional<std::string> primary_;  // the last one besides this member; nothing before the first note
+    std::string primary_;                     // the last one besides this member
     bool may_have_clients_ = false;
     bool stopped_ = false;  // for certain; under an outer supervisor it outlives the whole member
 };

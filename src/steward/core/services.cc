@@ -53,6 +53,11 @@ Async<std::map<std::string, std::vector<std::string>>> Services::commands() {
     co_return commands;
 }
 
+Async<std::string> Services::variable(std::string name, std::string variable) {
+    PGHERD_CO_TRY(const JsonObject services, co_await all_planned());
+    co_return text_in(object_or_empty(object_or_empty(services, name), "environment"), variable);
+}
+
 Async<JsonObject> Services::all_planned() {
     PGHERD_CO_TRY(const Json answer, co_await call("GET", "/v1/plan?format=yaml", ""));
     if (!answer.is_string()) co_return fail("the supervisor's plan is not a string");

@@ -26,6 +26,8 @@ class Services {
     Async<void> restart(const std::string& name) { return change("restart", name); }
     // The command line of each service in the plan.
     Async<std::map<std::string, std::vector<std::string>>> commands();
+    // An environment variable of a service in the plan. Empty if there is none.
+    Async<std::string> variable(std::string name, std::string variable);
     // As the supervisor says it: "active", "backoff", "error" or "inactive".
     Async<std::string> state(const std::string& name);
 
