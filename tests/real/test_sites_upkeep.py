@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from herdtest import programs, sites
+from herdtest import backed_up, programs, sites
 from herdtest.cluster import Cluster
 from herdtest.local import pgherd
 from herdtest.sites import wait_in_step
@@ -120,6 +120,20 @@ def test_a_site_that_follows_the_repository_alone_follows_a_restore():
         paris.ctl("restore", "--force", "--to", moment)
         paris.sql("insert into t values (3)", "select pg_switch_wal()")
         lyon.wait_reads(ROWS, "1,3", 300)
+
+
+def test_a_former_primary_site_archives_the_wal_that_was_waiting_at_the_switchover():
+    with backed_up.folder() as repository, sites.local_pair(members=1, backup=backed_up.into(repository)) as (paris, lyon):
+        def kept():
+            return list(pathlib.Path(paris.directory).glob("member-1/data.unarchived-*"))
+        mode = repository.stat().st_mode
+        repository.chmod(0)
+        paris.sql("create table t as select 1 as n", "select pg_switch_wal()")
+        paris.ctl("site", "switchover", "--force")
+        wait_for("WAL that is kept", kept)
+        repository.chmod(mode)
+        wait_for("the kept WAL to be archived", lambda: not kept())
+        wait_for("a status that is OK", lambda: paris.ctl("status") and lyon.ctl("status"))
 
 
 def test_the_link_outlasts_a_failover_at_each_site():
