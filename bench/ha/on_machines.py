@@ -1,4 +1,5 @@
 """`./dev bench ha --machines`: three machines from `pgherd init` and `pgherd join`, with etcd on the members and on their disk."""
+import collections
 import json
 import random
 import time
@@ -11,6 +12,10 @@ from herdtest.booted import Machine
 Figures = dict[str, float]
 LEASE = 8  # seconds; a leader is left alone until it has led for so long
 BULK_SCALE = 200  # of pgbench: 3 GB
+WATCH_EVERY = 0.2  # seconds
+# The writer's statement, what it waits for, and how much WAL no standby has flushed yet.
+WATCH = f"""select query_start, coalesce(wait_event, 'CPU'), (select min(pg_current_wal_insert_lsn() - flush_lsn) from pg_stat_replication)
+from pg_stat_activity where application_name = 'pgherd writes' and state = 'active' \\watch {WATCH_EVERY}"""
 
 
 def etcd_status(machine: Machine) -> tuple[bool, int]:
@@ -55,6 +60,16 @@ def planned(event: Callable[[Machine], object]) -> Callable[[joined.Cluster], Fi
     return scenario
 
 
+def slowest_statement(watched: str) -> Figures:
+    """For how long it waited for each of PostgreSQL's wait events."""
+    statements = collections.defaultdict(list)
+    for began, event, unflushed in (line.split("|") for line in watched.splitlines() if line.count("|") == 2):
+        statements[began].append((event, int(unflushed or 0)))
+    slowest = max(statements.values(), key=len)
+    waits = collections.Counter(event for event, _ in slowest)
+    return {**{f"{event}_s": count * WATCH_EVERY for event, count in waits.items()}, "unflushed_mb": slowest[0][1] / 1e6}
+
+
 def bulk_load(cluster: joined.Cluster) -> Figures:
     leader = double_leader(cluster)
     dsn = cluster.dsn(5432) + " target_session_attrs=read-write"
@@ -62,7 +77,11 @@ def bulk_load(cluster: joined.Cluster) -> Figures:
     def timeline() -> int:
         return int(cluster.site.psql(dsn, "select pg_walfile_name(pg_current_wal_lsn())")[:8], 16)
     before, term, began = timeline(), etcd_status(leader)[1], time.monotonic()
-    figures = gap_around(cluster, dsn, "60s", lambda: leader.run(f"pgbench -iq -I dtGvp -s {BULK_SCALE} '{dsn}'", timeout=550))
+    leader.write("watch.sql", WATCH)
+    with leader.start("pgherd ctl psql -At <watch.sql >/run/watched") as watcher:
+        figures = gap_around(cluster, dsn, "60s", lambda: leader.run(f"pgbench -iq -I dtGvp -s {BULK_SCALE} '{dsn}'", timeout=550))
+        watcher.kill()
+    figures |= slowest_statement(leader.run("cat /run/watched").stdout)
     return figures | {"load_s": time.monotonic() - began, "failovers": timeline() - before, "etcd_elections": etcd_status(leader)[1] - term}
 
 

@@ -55,7 +55,7 @@ def until_applied(place: Namespace, count: int, act: Callable[[str], object]) ->
     return time.monotonic() - began
 
 
-def measure(kube: Cluster, count: int, quiet: float) -> dict[str, float]:
+def measure(kube: Cluster, count: int, quiet: float, gateway: bool) -> dict[str, float]:
     place = Namespace(kube, f"clusters-{count}")
     with Operator(kube) as operator:
         pid = operator.process.pid
@@ -64,7 +64,10 @@ def measure(kube: Cluster, count: int, quiet: float) -> dict[str, float]:
         place.wait_until_applied("first")
         place.delete(CLUSTERS, "first")
 
-        created = until_applied(place, count, lambda name: place.create_cluster(name, SPEC))
+        none, cpu = requests(place), cpu_seconds(pid)
+        created = until_applied(place, count, lambda name: place.create_cluster(name, SPEC | {"gateway": {"enabled": gateway}}))
+        creation = {"Creation, s": created, "Creation: the operator's CPU, s": cpu_seconds(pid) - cpu,
+                    **{f"Creation: {name} for each cluster": (total - none[name]) / count for name, total in requests(place).items()}}
         wait_for("every pod in a status", lambda: all(one["status"]["members"] == SPEC["members"] for one in place.all(CLUSTERS).values()),
                  PATIENCE)
         time.sleep(CALMING)
@@ -74,7 +77,7 @@ def measure(kube: Cluster, count: int, quiet: float) -> dict[str, float]:
         before, cpu = requests(place), cpu_seconds(pid)
         time.sleep(quiet)
         after = requests(place)
-        figures = {"Creation, s": created, "One change to all, s": changed,
+        figures = {**creation, "One change to all, s": changed,
                    **{f"One change: {name} for each cluster": (before[name] - unchanged[name]) / count for name in VERBS},
                    "Peak RSS, MB": megabytes(pid, "VmHWM"), "Final RSS, MB": megabytes(pid, "VmRSS"),
                    "Quiet: CPU, ms": 1000 * (cpu_seconds(pid) - cpu),
@@ -97,12 +100,13 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="./dev bench operator", description=__doc__)
     parser.add_argument("--clusters", type=int, nargs="+", default=[10, 100], metavar="N", help="how many (default: 10 100)")
     parser.add_argument("--quiet", type=float, default=60, help="seconds without a change (default %(default)s)")
+    parser.add_argument("--gateway", action=argparse.BooleanOptionalAction, default=True, help="whether the clusters have one")
     options = parser.parse_args()
     if min(options.clusters) < 1 or options.quiet <= 0:
         parser.error("--clusters and --quiet take positive numbers")
     with kubernetes_without_nodes(os.path.join(paths.ROOT, "build", "kube-bench-operator")) as kube:
         count_requests(kube)
-        results = {count: measure(kube, count, options.quiet) for count in sorted(set(options.clusters))}
+        results = {count: measure(kube, count, options.quiet, options.gateway) for count in sorted(set(options.clusters))}
     print(f"\nload average {os.getloadavg()[1]:.1f}\n\n| Clusters | {' | '.join(map(str, results))} |\n|---{'|---:' * len(results)}|")
     for what in results[min(results)]:
         cells = (format(one[what], "d" if isinstance(one[what], int) else ".1f") for one in results.values())
