@@ -36,11 +36,10 @@ void wake_startup(pid_t postmaster) {
 // PostgreSQL removes files of this name when it recovers from a crash, and otherwise ignores them.
 constexpr std::string_view kSetAside = "xlogtemp.spare-";
 
-// A promotion removes the files that were kept for reuse one by one, each with an fsync. There are up to
-// max_wal_size of them. One that cannot be renamed is left to PostgreSQL.
-void set_spare_wal_aside(const std::string& data_dir) {
+// A file that cannot be found or renamed is left to PostgreSQL.
+void set_wal_aside(const std::string& data_dir, const Result<std::vector<std::string>>& names) {
     const std::string wal = data_dir + "/pg_wal/";
-    for (const std::string& name : spare_wal_files(data_dir).value_or(std::vector<std::string>()))
+    for (const std::string& name : names.value_or(std::vector<std::string>()))
         if (std::rename((wal + name).c_str(), fmt::format("{}{}{}", wal, kSetAside, name).c_str()) != 0)
             break;
 }
@@ -62,7 +61,9 @@ Async<void> Promotion::promote(Timeline claimed) {
     PGHERD_CO_CHECK(complete_first_wal_files(host_.data_dir()));
     // These files are written at the last moment: a standby that is restarted with them refuses to start.
     PGHERD_CO_CHECK(pass_over_timelines(host_.identity(), host_.data_dir(), current, claimed));
-    set_spare_wal_aside(host_.data_dir());
+    // PostgreSQL would remove up to max_wal_size of spare files one by one, each with an fsync.
+    set_wal_aside(host_.data_dir(), spare_wal_files(host_.data_dir()));
+    set_wal_aside(host_.data_dir(), unwritten_wal_files(host_.data_dir(), current));
     auto promoted = co_await end_recovery();
     runtime_.spawn(remove_spare_wal());
     if (promoted && room_left(host_.data_dir()).value_or(kRoomToStart * 2) < kRoomToStart * 2)

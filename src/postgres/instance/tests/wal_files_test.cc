@@ -114,5 +114,28 @@ TEST_F(SpareWal, IsOutOfTheWayOfAPromotionAndGoneAfterIt) {
     EXPECT_EQ(files_like("00000002________________"), "3") << "PostgreSQL has seen, and reused, only two";
 }
 
+TEST_F(SpareWal, OfAnEarlierTimelineIsNotLeftForTheArchiver) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two"),
+        three(loop_, root_.path(), "three");
+    ASSERT_DONE(one.bootstrap());
+    ASSERT_DONE(two.clone(one.upstream()));
+    ASSERT_DONE(two.start_standby(one.upstream()));
+    ASSERT_DONE(two.promote(Timeline{2}));
+    ASSERT_DONE(three.clone(two.upstream()));
+    ASSERT_DONE(three.start_standby(two.upstream()));
+    ASSERT_TRUE(three.becomes([](const PostgresState& now) { return now.streaming(); }));
+
+    const std::string wal = three.data_dir() + "/pg_wal/";
+    const std::string current = two.sql("SELECT pg_walfile_name(pg_current_wal_lsn())");
+    const std::string preallocated = "00000001" + current.substr(8), damaged = "000000010000000000000001";
+    for (const std::string& name : {preallocated, damaged})
+        std::ofstream(wal + name) << std::string(std::filesystem::file_size(wal + current), '\0');
+    std::ofstream(wal + "archive_status/" + damaged + ".done").close();
+
+    ASSERT_DONE(three.promote(Timeline{3}));
+    EXPECT_FALSE(std::filesystem::exists(wal + preallocated));
+    EXPECT_TRUE(std::filesystem::exists(wal + damaged));
+}
+
 }  // namespace
 }  // namespace pgherd::postgres
