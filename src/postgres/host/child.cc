@@ -92,12 +92,21 @@ std::string_view line_around(std::string_view text, std::size_t position) {
     return text.substr(text.find_last_of("\n\r") + 1);
 }
 
+// PostgreSQL 14's programs say "fatal". libpq adds a line for each further address of a host, and the one at
+// which a server has answered tells most.
+std::size_t find_last_error(std::string_view text) {
+    std::size_t error = text.rfind(": fatal: ");
+    if (error == std::string_view::npos) error = text.rfind(": error: ");
+    const std::size_t answer = text.find("FATAL: ", error);
+    return answer == std::string_view::npos ? error : answer;
+}
+
 // After an error, PostgreSQL's programs print hints, and report what they are cleaning up.
 std::string_view line_with_cause(std::string_view text) {
     std::size_t cause = find_lack_of_space(text);
     if (cause == std::string_view::npos && line_around(text, text.size()).contains(": removing "))
         cause = std::min(text.find(": error: "), text.find("FATAL: "));
-    if (cause == std::string_view::npos) cause = text.rfind(": error: ");
+    if (cause == std::string_view::npos) cause = find_last_error(text);
     return line_around(text, cause);
 }
 

@@ -123,10 +123,15 @@ TEST(ChildResult, NamesTheCauseRatherThanTheCleanup) {
 }
 
 TEST(ChildResult, NamesTheErrorRatherThanTheHintAfterIt) {
-    const std::string error =
-        "pg_basebackup: error: connection failed: FATAL:  password authentication failed";
-    EXPECT_EQ((ChildResult{1 << 8, error + "\npassword retrieved from file \".pgpass\"\n"}.describe()),
-              "exited with code 1: " + error);
+    const std::string refused =
+        "pg_rewind: error: connection to ::1 failed: Connection refused\n\tIs it running?\n";
+    const auto describe = [](const std::string& output) {
+        return ChildResult{1 << 8, output + "\npassword retrieved from file \".pgpass\"\n"}.describe();
+    };
+    for (const std::string error : {"pg_basebackup: error: no password", "pg_rewind: fatal: no password"})
+        EXPECT_EQ(describe(error), "exited with code 1: " + error);
+    const std::string answer = "connection to 127.0.0.1 failed: FATAL:  password authentication failed";
+    EXPECT_EQ(describe(refused + answer), "exited with code 1: " + answer);
 }
 
 }  // namespace
