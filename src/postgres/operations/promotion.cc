@@ -63,8 +63,8 @@ Async<void> Promotion::promote(Timeline claimed) {
     PGHERD_CO_CHECK(pass_over_timelines(host_.identity(), host_.data_dir(), current, claimed));
     // PostgreSQL would remove up to max_wal_size of spare files one by one, each with an fsync.
     set_wal_aside(host_.data_dir(), spare_wal_files(host_.data_dir()));
-    set_wal_aside(host_.data_dir(), unwritten_wal_files(host_.data_dir(), current));
     auto promoted = co_await end_recovery();
+    if (promoted) set_wal_aside(host_.data_dir(), unwritten_wal_files(host_.data_dir()));
     runtime_.spawn(remove_spare_wal());
     if (promoted && room_left(host_.data_dir()).value_or(kRoomToStart * 2) < kRoomToStart * 2)
         runtime_.spawn(checkpoint_at_once());

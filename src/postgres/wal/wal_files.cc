@@ -154,12 +154,12 @@ Result<std::vector<std::string>> spare_wal_files(const std::string& data_dir) {
     return spare;
 }
 
-Result<std::vector<std::string>> unwritten_wal_files(const std::string& data_dir, Timeline current) {
+Result<std::vector<std::string>> unwritten_wal_files(const std::string& data_dir) {
     PGHERD_TRY(const WalDirectory wal, read_wal_directory(data_dir));
     std::vector<std::string> unwritten;
     for (const std::string& file : wal.names) {
         const auto begin = wal.beginning_of(file);
-        if (!begin || begin->timeline >= current) continue;
+        if (!begin || begin->timeline >= wal.beginnings.back().timeline) continue;
         // A file that the standby has received is marked, and stays even if it is damaged.
         PGHERD_TRY(const bool received, is_there(fmt::format("{}archive_status/{}.done", wal.path, file)));
         if (!received && wal.has_nothing_from(begin->timeline, begin->lsn)) unwritten.push_back(file);

@@ -44,9 +44,9 @@ Result<std::vector<std::string>> common_wal_files(const std::string& data_dir, c
 // receiver may be about to write them.
 Result<std::vector<std::string>> spare_wal_files(const std::string& data_dir);
 
-// The files of timelines before `current` that were never written. A standby that replays an earlier timeline
+// The files of earlier timelines that were never written. A standby that replays an earlier timeline
 // preallocates them under its name. A primary would archive them, and pgBackRest then refuses all later WAL.
-Result<std::vector<std::string>> unwritten_wal_files(const std::string& data_dir, Timeline current);
+Result<std::vector<std::string>> unwritten_wal_files(const std::string& data_dir);
 
 struct WalCopy {
     std::string from, to;  // names in pg_wal
