@@ -76,7 +76,11 @@ asio::awaitable<void> BackupSource::follow_certificates() {
     stopped_ = state == "inactive";
     if (!state || stopped_) co_return;
     // A steward that has just started must not interrupt a backup that reads this member.
-    if (!lent_) primary_ = (co_await services_.variable(name_of_service(settings), kPrimary)).value_or("");
+    if (!lent_) {
+        const auto planned = co_await services_.variable(name_of_service(settings), kPrimary);
+        if (!planned) co_return;
+        primary_ = *planned;
+    }
     // A failure is tried again at the next pass, and reported by a standby.
     std::ignore = co_await lend();
 }
