@@ -133,6 +133,7 @@ def test_a_former_primary_site_archives_the_wal_that_was_waiting_at_the_switchov
         wait_for("WAL that is kept", kept)
         repository.chmod(mode)
         wait_for("the kept WAL to be archived", lambda: not kept())
+        wait_for("the end of the permit", lambda: not list(pathlib.Path(paris.directory).glob("member-1/**/may-archive")))
         wait_for("a status that is OK", lambda: paris.ctl("status") and lyon.ctl("status"))
 
 

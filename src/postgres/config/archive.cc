@@ -1,8 +1,5 @@
 #include "postgres/config/archive.h"
 
-#include <algorithm>
-#include <filesystem>
-
 #include <fmt/format.h>
 
 #include "lib/base/files.h"
@@ -12,7 +9,6 @@ namespace pgherd::postgres {
 namespace {
 
 constexpr std::string_view kPermit = "/pgbackrest/may-fetch";
-constexpr const char* kUnarchived = ".unarchived-";
 
 std::string steward_directory(const AgentConfig& agent) {
     return text_in(object_or_empty(agent.document, "steward"), "directory");
@@ -61,14 +57,7 @@ std::string end_of_wal_note(const AgentConfig& agent, SystemId system) {
 }
 
 std::string unarchived_path(const std::string& data_dir, SystemId system) {
-    return fmt::format("{}{}{}", data_dir, kUnarchived, system.value());
-}
-
-Result<bool> has_unarchived_wal(const std::string& data_dir) {
-    const std::filesystem::path stem = data_dir + kUnarchived;
-    PGHERD_TRY(const auto names, names_in(stem.parent_path()));
-    return std::ranges::any_of(
-        names, [&](const std::string& name) { return name.starts_with(stem.filename().native()); });
+    return fmt::format("{}.unarchived-{}", data_dir, system.value());
 }
 
 Status remove_pgbackrest_recovery(const Identity& identity, const std::string& data_dir) {

@@ -36,8 +36,6 @@ std::string end_of_wal_note(const AgentConfig& agent, SystemId system);
 // Where the WAL waits that a former primary has not archived (unarchived_wal.h). The WAL of a former cluster
 // in this place must not reach the archive of the present one.
 std::string unarchived_path(const std::string& data_dir, SystemId system);
-// Whether there is such a directory, for any system.
-Result<bool> has_unarchived_wal(const std::string& data_dir);
 
 // How pgBackRest is called here, as words of a shell command.
 std::string pgbackrest_command(const AgentConfig& agent);

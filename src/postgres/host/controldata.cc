@@ -118,6 +118,10 @@ Async<ControlData> read_controldata(const Identity& identity, const Binaries& pr
 }
 
 // The state follows the system identifier and two version numbers. Its values are those of ControlState.
+std::optional<SystemId> control_system_id(const std::string& data_dir) {
+    return control_field<std::uint64_t>(data_dir, 0).transform([](std::uint64_t id) { return SystemId(id); });
+}
+
 std::optional<ControlState> control_state(const std::string& data_dir) {
     const auto state = control_field<std::uint32_t>(data_dir, 16);
     if (!state || *state >= kStates.size()) return std::nullopt;

@@ -7,6 +7,7 @@
 
 #include "lib/base/files.h"
 #include "lib/base/process_info.h"
+#include "postgres/host/controldata.h"
 #include "postgres/host/datadir.h"
 #include "postgres/host/tablespaces.h"
 
@@ -16,11 +17,6 @@ namespace {
 bool is_same_directory(const std::string& a, const std::string& b) {
     std::error_code error;
     return std::filesystem::equivalent(a, b, error);
-}
-
-// pg_control begins with the system identifier.
-std::string system_id_bytes(const std::string& data_dir) {
-    return read_file(data_dir + "/global/pg_control").value_or("").substr(0, 8);
 }
 
 std::string as_seen_by(pid_t pid, const std::string& path) {
@@ -64,13 +60,13 @@ std::vector<Neighbor> running_servers() {
 }
 
 std::vector<Neighbor> local_primaries(const std::string& data_dir) {
-    const std::string system_id = system_id_bytes(data_dir);
+    const auto system_id = control_system_id(data_dir);
     std::vector<Neighbor> servers = running_servers();
     // If in doubt, a server counts as a primary: sharing its tablespaces would damage it.
     std::erase_if(servers, [&](const Neighbor& server) {
         const std::string other = server.data_dir();
-        return is_same_directory(other, data_dir) || system_id.empty() ||
-               system_id_bytes(other) != system_id || is_there(other + "/standby.signal").value_or(false) ||
+        return is_same_directory(other, data_dir) || !system_id || control_system_id(other) != system_id ||
+               is_there(other + "/standby.signal").value_or(false) ||
                is_there(other + "/recovery.signal").value_or(false);
     });
     return servers;

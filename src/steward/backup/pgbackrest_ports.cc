@@ -7,6 +7,7 @@
 #include "lib/base/files.h"
 #include "lib/x509/certificate.h"
 #include "postgres/config/archive.h"
+#include "postgres/host/controldata.h"
 #include "postgres/host/datadir.h"
 #include "steward/backup/backup_run.h"
 #include "steward/backup/damaged_members.h"
@@ -70,22 +71,39 @@ Result<bool> PgBackRestPorts::configure(const Situation& now) {
     return changed;
 }
 
-// A former primary may have WAL left to archive, also after its cluster has become a standby cluster. The
-// next primary must not have to wait for its permit.
+// A standby cluster archives only the WAL that a member has kept from its time as the primary. The permit
+// ends with that, because the repository may have another owner by the next promotion.
+Async<bool> PgBackRestPorts::permit_kept_wal(const api::ClusterMember& self) {
+    const auto system = postgres::control_system_id(tools_.data_dir());
+    if (!system || !(self.streams() || self.state == kInArchiveRecovery)) co_return false;
+    PGHERD_CO_TRY(const bool has_kept_wal, is_there(postgres::unarchived_path(tools_.data_dir(), *system)));
+    bool permitted = false;
+    if (has_kept_wal) {
+        const Status renewed = co_await repositories_.renew({Survey::Depth::archive});
+        permitted = renewed && repositories_.may_be_written();
+        repositories_.forget();
+    }
+    PGHERD_CO_CHECK(permit_archiving(tools_, permitted));
+    co_return has_kept_wal;
+}
+
+// A former primary may have WAL left to archive, and the next primary must not have to wait for its permit.
 Async<bool> PgBackRestPorts::prepare_to_lead(SituationPtr now) {
     const Status lent = co_await source_.lend();  // Archiving does not depend on it.
     const api::ClusterMember* self = now->own_member();
+    if (self && !now->primary && now->config.standby_cluster) {
+        PGHERD_CO_TRY(const bool again_soon, co_await permit_kept_wal(*self));
+        PGHERD_CO_CHECK(lent);
+        co_return again_soon;
+    }
     const auto is_prepared = [&] { return may_archive(tools_) && repositories_.remembers_all(); };
-    const bool needs_permit =
-        now->primary ||
-        (now->config.standby_cluster && postgres::has_unarchived_wal(tools_.data_dir()).value_or(true));
-    const bool looks = needs_permit && self && self->streams() && !is_prepared();
+    const bool looks = now->primary && self && self->streams() && !is_prepared();
     if (looks) {
         const Status renewed = co_await repositories_.renew({Survey::Depth::archive});
         if (!may_archive(tools_) || repositories_.has_conflict())
             PGHERD_CO_CHECK(permit_archiving(tools_, renewed && repositories_.may_be_written()));
     }
-    if (needs_permit) repositories_.forget();
+    if (now->primary) repositories_.forget();
     PGHERD_CO_CHECK(lent);
     co_return looks && !is_prepared();
 }

@@ -45,6 +45,9 @@ class PgBackRestPorts final : public Archive, public BackupWork {
     Async<void> clear_restore() override;
 
   private:
+    // Gives whether there is kept WAL.
+    Async<bool> permit_kept_wal(const api::ClusterMember& self);
+
     const Tools& tools_;
     PgBackRest pgbackrest_{tools_};
     BackupSource source_{tools_};
