@@ -47,6 +47,8 @@ ARM64 = "tests/package/test_arm64.py"
 NOT_EMULATED = ("*.SaysWhyAProgramCannotStart", "*.BecomesAnotherUserWithoutOurGroups", "*.TellsThatACommandCannotStart",
                 "*.RefusesToRunWhereItsDeathWouldNotEndPostgres", "*.EndsAPostmasterThatHasClosedWhatItInherited",
                 "*.ClosesThePipeBeforeItSignalsThePostmaster")
+# These leave no file descriptor free, and UBSan needs a pipe to check a virtual call.
+NOT_SANITIZED = ("*.LeavesAloneWhatItCannotLookAt", "*.IsUnreadableAndLeftAsItIsWithoutDescriptors")
 SIMULATED = ("sim", "src/agent", "src/cluster", "src/lib")
 CPP = ("src", "sim", "fuzz", "bench/*.cc")
 
@@ -219,8 +221,7 @@ def of_working_directory() -> Mapping[str, Sequence[Job]]:
         "install": [_fresh_debian()],
         "newest": [_whole("newest", file, PGHERD_PROGRAMS="newest") for file in real if file.startswith("tests/real/")],
         "arm64": _on_arm64(),
-        # That test leaves no file descriptor free, and UBSan needs a pipe to check a virtual call.
-        "asan": [_ctest("asan", "tests", "asan", "unit", GTEST_FILTER="-LocalPostgresTest.LeavesAloneWhatItCannotLookAt")],
+        "asan": [_ctest("asan", "tests", "asan", "unit", GTEST_FILTER="-" + ":".join(NOT_SANITIZED))],
         "tsan": _under_tsan(["tests/real/test_gateway.py", "tests/real/test_gateway_access.py", "tests/real/test_gateway_differential.py"]),
         "sweep": [*_sweeps("sweep", 20000, 1000, 5000, 20000, 5000),
                   _histories("orders of hooks", 10000, "platform_charm_test"),
