@@ -113,6 +113,10 @@ class Machine:
     def is_on(self) -> bool:
         return self._host_process is not None and self._host_process.poll() is None
 
+    def pids(self) -> list[int]:
+        """Of all its processes, as the host sees them."""
+        return list(processes.descendants(self._host_process.pid)) if self._host_process else []
+
     def wants_reboot(self) -> bool:
         """A machine that a command has rebooted stays off until `power_on`."""
         return self._host_process is not None and self._host_process.poll() == _WANTS_REBOOT
@@ -184,10 +188,8 @@ class Machine:
                                     stdin=subprocess.DEVNULL, stdout=console, stderr=console, start_new_session=True)
 
     def _init(self) -> int | None:
-        assert self._host_process
         assert self.is_on(), f"{self} did not boot"
-        inside = processes.descendants(self._host_process.pid)
-        return next((pid for pid in inside if Path(f"/proc/{pid}/comm").read_text() == "systemd\n"), None)
+        return next((pid for pid in self.pids() if Path(f"/proc/{pid}/comm").read_text() == "systemd\n"), None)
 
     def _spawn(self, command: str, stdin: int, stderr: int) -> Command:
         if not self.is_on():
