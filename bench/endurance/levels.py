@@ -40,8 +40,8 @@ def _of_processes(machine: Machine) -> Iterator[tuple[str, str, float]]:
 
 
 def _of_files(machine: Machine) -> Iterator[tuple[str, str, float]]:
-    """PostgreSQL keeps the history file of each timeline. `reinit` keeps one former data directory, which counts as one file."""
-    find = f"find {PLACES} -mindepth 1 ! -name '0*.history*' -printf '%b %h\\n' -name data.failed -prune"
+    """Without PostgreSQL's timeline histories, the clients' tables, and the one former data directory that `reinit` keeps."""
+    find = f"find {PLACES} -mindepth 1 ! -name '0*.history*' -printf '%b %h\\n' '(' -name base -o -name data.failed ')' -prune"
     for line in machine.run(find, check=False).stdout.splitlines():
         blocks, folder = line.split(" ", 1)
         place = "/".join(folder.split("/")[:6])
