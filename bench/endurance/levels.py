@@ -14,7 +14,7 @@ from herdtest.booted import Machine
 Sample = dict[str, float]  # by "machine|subject|unit"
 MB = 1 << 20
 PLACES = "/etc/pgherd /var/lib/pgherd /run/pgherd /var/log/pgherd /tmp /var/tmp /dev/shm"
-# So much more than an earlier peak is still level, besides SHARE of it.
+# A figure counts as level if it exceeds its earlier peak by at most SHARE of that peak plus the slack of its unit.
 SLACK = {"MB of memory": 0.5, "descriptors": 2, "threads": 1, "processes": 2, "files": 2, "MB": 1, "keys": 1, "kB": 2}
 SHARE = 0.05
 
@@ -40,7 +40,7 @@ def _of_processes(machine: Machine) -> Iterator[tuple[str, str, float]]:
 
 
 def _of_files(machine: Machine) -> Iterator[tuple[str, str, float]]:
-    """Without PostgreSQL's timeline histories, the clients' tables, and the one former data directory that `reinit` keeps."""
+    """Leaves out PostgreSQL's timeline histories, the clients' tables, and the one former data directory that `reinit` keeps."""
     find = f"find {PLACES} -mindepth 1 ! -name '0*.history*' -printf '%b %h\\n' '(' -name base -o -name data.failed ')' -prune"
     for line in machine.run(find, check=False).stdout.splitlines():
         blocks, folder = line.split(" ", 1)

@@ -61,7 +61,7 @@ def planned(event: Callable[[Machine], object]) -> Callable[[joined.Cluster], Fi
 
 
 def slowest_statement(watched: str) -> Figures:
-    """For how long it waited for each of PostgreSQL's wait events."""
+    """Returns how long the writer's slowest statement spent in each of PostgreSQL's wait events."""
     statements = collections.defaultdict(list)
     for began, event, unflushed in (line.split("|") for line in watched.splitlines() if line.count("|") == 2):
         statements[began].append((event, int(unflushed or 0)))

@@ -9,7 +9,7 @@ from herdtest.waiting import wait_for
 
 
 def reads(primary, standby):
-    """Whether a backup is taken from the standby. It uses the primary while the standby lags or has not started its server."""
+    """Takes a backup, and returns whether it read the standby. Backups read the primary until the standby is ready."""
     said = primary.run("pgherd ctl backup").stdout
     return f"from {standby}" in said and "from the primary" not in said
 

@@ -92,8 +92,8 @@ std::string_view line_around(std::string_view text, std::size_t position) {
     return text.substr(text.find_last_of("\n\r") + 1);
 }
 
-// PostgreSQL 14's programs say "fatal". libpq adds a line for each further address of a host, and the one at
-// which a server has answered tells most.
+// PostgreSQL 14's programs print "fatal" instead of "error". If a host has several addresses, libpq prints a
+// line for each, and the line with a server's answer is preferred.
 std::size_t find_last_error(std::string_view text) {
     std::size_t error = text.rfind(": fatal: ");
     if (error == std::string_view::npos) error = text.rfind(": error: ");

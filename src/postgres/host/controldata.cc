@@ -117,11 +117,12 @@ Async<ControlData> read_controldata(const Identity& identity, const Binaries& pr
     co_return parse_controldata(result.output);
 }
 
-// The state follows the system identifier and two version numbers. Its values are those of ControlState.
+// pg_control begins with the system identifier.
 std::optional<SystemId> control_system_id(const std::string& data_dir) {
     return control_field<std::uint64_t>(data_dir, 0).transform([](std::uint64_t id) { return SystemId(id); });
 }
 
+// The state follows the system identifier and two version numbers. Its values are those of ControlState.
 std::optional<ControlState> control_state(const std::string& data_dir) {
     const auto state = control_field<std::uint32_t>(data_dir, 16);
     if (!state || *state >= kStates.size()) return std::nullopt;

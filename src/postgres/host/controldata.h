@@ -24,7 +24,7 @@ Result<ControlData> parse_controldata(std::string_view text);
 // The state alone, from the file itself, for those who ask every few milliseconds. Nothing: it cannot be
 // read.
 std::optional<ControlState> control_state(const std::string& data_dir);
-// Likewise.
+// The same for the system identifier.
 std::optional<SystemId> control_system_id(const std::string& data_dir);
 // The same for the position of the latest checkpoint.
 std::optional<Lsn> control_checkpoint(const std::string& data_dir);

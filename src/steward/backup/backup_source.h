@@ -22,9 +22,9 @@ class BackupSource {
   public:
     explicit BackupSource(const Tools& tools) : tools_(tools) {}
 
-    // Call it once pgBackRest's configuration admits these members. A standby's server is restarted for each
-    // new primary, because it reads only at its start whom to admit, and because a process that still serves
-    // the former primary would keep the backup lock.
+    // Makes a standby restart its server when the primary changes. The server reads its list of clients only
+    // at its start, and a process that still serves the former primary would keep the backup lock. Call this
+    // after pgBackRest's configuration has been written.
     void note_primary(const Situation& now);
     // Restarts a running server whose certificate or CAs have changed, and wakes the duty when they do. The
     // server keeps running on a member that has become the primary.
@@ -33,8 +33,8 @@ class BackupSource {
     Async<void> lend();
     // Afterwards it does not.
     Async<void> keep();
-    // Restarts the server, once after this member was a standby, to free the backup lock likewise. A lost
-    // machine is not noticed while data is in flight to it.
+    // Restarts the server before a promoted standby's first backup, which frees the backup lock. TCP does not
+    // notice a lost primary while data is in flight to it.
     Async<void> drop_clients();
     // For other members: where to ask, and what is where here.
     void show(api::DutyReport& shown) const;
@@ -51,7 +51,7 @@ class BackupSource {
     Services services_{tools_.loop, tools_.settings.outermost_supervisor()};
     WatchedFiles certificates_{tools_.loop, tools_.look_again};
     std::optional<supervise::Service> lent_;  // as it runs
-    std::string primary_;                     // the last one besides this member
+    std::string primary_;                     // the latest primary other than this member
     bool may_have_clients_ = false;
     bool stopped_ = false;  // for certain; under an outer supervisor it outlives the whole member
 };

@@ -71,8 +71,8 @@ Result<bool> PgBackRestPorts::configure(const Situation& now) {
     return changed;
 }
 
-// A standby cluster archives only the WAL that a member has kept from its time as the primary. The permit
-// ends with that, because the repository may have another owner by the next promotion.
+// A standby cluster archives only the WAL that a member has kept from its time as the primary. The permit is
+// withdrawn once that WAL is archived, because the repository may have another owner by the next promotion.
 Async<bool> PgBackRestPorts::permit_kept_wal(const api::ClusterMember& self) {
     const auto system = postgres::control_system_id(tools_.data_dir());
     if (!system || !(self.streams() || self.state == kInArchiveRecovery)) co_return false;

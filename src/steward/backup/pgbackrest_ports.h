@@ -45,7 +45,7 @@ class PgBackRestPorts final : public Archive, public BackupWork {
     Async<void> clear_restore() override;
 
   private:
-    // Gives whether there is kept WAL.
+    // Returns whether kept WAL is still waiting to be archived.
     Async<bool> permit_kept_wal(const api::ClusterMember& self);
 
     const Tools& tools_;
