@@ -107,8 +107,8 @@ Async<std::optional<BackupSource::Standby>> BackupRun::read_somebodys_files(int 
                                                                             News& news) {
     const SituationPtr now = news.latest();
     const std::string what = fmt::format("{} backup", care::to_string(backup.kind));
-    if (const Status dropped = co_await source_.drop_clients(); !dropped)
-        tools_.log.warning("backup", dropped.error().message);
+    if (const Status restarted = co_await source_.note_own_promotion(); !restarted)
+        tools_.log.warning("backup", restarted.error().message);
     const auto standby = co_await source_.find(*now, damaged_);
     const std::string from = standby ? standby->name : "the primary";
     tools_.log.info("backup", fmt::format("starting {} from {}: {}", what, from, backup.why));

@@ -67,6 +67,12 @@ void BackupSource::note_primary(const Situation& now) {
         primary_ = fmt::format("{} at {}", primary->name, primary->host);
 }
 
+Async<void> BackupSource::note_own_promotion() {
+    if (!lent_) co_return Status{};
+    primary_ = "this member";
+    co_return co_await lend();
+}
+
 asio::awaitable<void> BackupSource::follow_certificates() {
     const Settings& settings = tools_.settings;
     if (!settings.lends_files()) co_return;
@@ -88,7 +94,6 @@ asio::awaitable<void> BackupSource::follow_certificates() {
 Async<void> BackupSource::lend() {
     const Settings& settings = tools_.settings;
     if (!settings.lends_files()) co_return Status{};
-    may_have_clients_ = true;
     const supervise::Service wanted = service(settings, primary_);
     if (lent_ == wanted) co_return Status{};
     stopped_ = false;
@@ -110,13 +115,6 @@ Async<void> BackupSource::keep() {
     lent_.reset();
     PGHERD_CO_CHECK(co_await services_.stop(name_of_service(tools_.settings)));
     stopped_ = true;
-    co_return Status{};
-}
-
-Async<void> BackupSource::drop_clients() {
-    if (!lent_ || !may_have_clients_) co_return Status{};
-    PGHERD_CO_CHECK(co_await services_.restart(name_of_service(tools_.settings)));
-    may_have_clients_ = false;
     co_return Status{};
 }
 

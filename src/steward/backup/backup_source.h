@@ -26,6 +26,9 @@ class BackupSource {
     // at its start, and a process that still serves the former primary would keep the backup lock. Call this
     // after pgBackRest's configuration has been written.
     void note_primary(const Situation& now);
+    // The same restart on a promoted standby. It is left until the first backup, which needs the lock, so
+    // that it does not delay archiving.
+    Async<void> note_own_promotion();
     // Restarts a running server whose certificate or CAs have changed, and wakes the duty when they do. The
     // server keeps running on a member that has become the primary.
     asio::awaitable<void> follow_certificates();
@@ -33,9 +36,6 @@ class BackupSource {
     Async<void> lend();
     // Afterwards it does not.
     Async<void> keep();
-    // Restarts the server before a promoted standby's first backup, which frees the backup lock. TCP does not
-    // notice a lost primary while data is in flight to it.
-    Async<void> drop_clients();
     // For other members: where to ask, and what is where here.
     void show(api::DutyReport& shown) const;
 
@@ -51,8 +51,7 @@ class BackupSource {
     Services services_{tools_.loop, tools_.settings.outermost_supervisor()};
     WatchedFiles certificates_{tools_.loop, tools_.look_again};
     std::optional<supervise::Service> lent_;  // as it runs
-    std::string primary_;                     // the latest primary other than this member
-    bool may_have_clients_ = false;
+    std::string primary_;                     // part of the service, so that a change restarts it
     bool stopped_ = false;  // for certain; under an outer supervisor it outlives the whole member
 };
 
