@@ -92,10 +92,12 @@ std::string_view line_around(std::string_view text, std::size_t position) {
     return text.substr(text.find_last_of("\n\r") + 1);
 }
 
-// PostgreSQL 14's programs print "fatal" instead of "error". If a host has several addresses, libpq prints a
-// line for each, and the line with a server's answer is preferred.
+// PostgreSQL 14's programs print "fatal" instead of "error", and its pg_dump prints a failed query as a
+// second error. If a host has several addresses, libpq prints a line for each, and the line with a server's
+// answer is preferred.
 std::size_t find_last_error(std::string_view text) {
-    std::size_t error = text.rfind(": fatal: ");
+    std::size_t error = text.rfind(": error: query failed: ");
+    if (error == std::string_view::npos) error = text.rfind(": fatal: ");
     if (error == std::string_view::npos) error = text.rfind(": error: ");
     const std::size_t answer = text.find("FATAL: ", error);
     return answer == std::string_view::npos ? error : answer;

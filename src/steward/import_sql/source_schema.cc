@@ -1,7 +1,5 @@
 #include "steward/import_sql/source_schema.h"
 
-#include <algorithm>
-
 #include <fmt/format.h>
 
 #include "lib/base/files.h"
@@ -228,13 +226,6 @@ Async<bool> await_exclusive_locks(const Transfer& transfer, Session& source) {
     }
 }
 
-std::string failure_of(const postgres::ChildResult& result) {
-    const std::vector<std::string> lines = split(result.output, '\n');
-    const auto error =
-        std::ranges::find_if(lines, [](const std::string& line) { return line.contains(": error: "); });
-    return to_utf8(error == lines.end() ? result.describe() : *error);
-}
-
 Async<void> read_in_snapshot(const Transfer& transfer, Session& source, const Database& database,
                              bool tablespaces, SourceSchema& schema) {
     const Exclusions excluded = transfer.record.excluded;
@@ -298,7 +289,7 @@ Async<std::vector<ArchiveEntry>> dump_schema(const Transfer& transfer, sql::Conn
                  "--dbname=" + sql::conninfo_text(login)};
     spec.argv.insert(spec.argv.end(), options.begin(), options.end());
     PGHERD_CO_TRY(const auto result, co_await postgres::run_child(identity, std::move(spec), Instant::max()));
-    if (!result.succeeded()) co_return fail(failure_of(result));
+    if (!result.succeeded()) co_return fail(to_utf8(result.describe()));
     PGHERD_CO_TRY(const std::string archive, read_file(file.path(), "the dump of the schema", kLargestDump));
     co_return read_archive(archive);
 }

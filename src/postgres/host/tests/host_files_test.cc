@@ -132,6 +132,9 @@ TEST(ChildResult, NamesTheErrorRatherThanTheHintAfterIt) {
         EXPECT_EQ(describe(error), "exited with code 1: " + error);
     const std::string answer = "connection to 127.0.0.1 failed: FATAL:  password authentication failed";
     EXPECT_EQ(describe(refused + answer), "exited with code 1: " + answer);
+    const std::string denied = "pg_dump: error: query failed: ERROR:  permission denied for table t";
+    EXPECT_EQ(describe(denied + "\npg_dump: error: query was: LOCK TABLE t"),
+              "exited with code 1: " + denied);
 }
 
 }  // namespace
