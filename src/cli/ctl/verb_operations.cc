@@ -79,14 +79,9 @@ std::string await_import(Context& context, const ClusterView& view) {
     return duty && duty->warning ? duty->import->id : "";
 }
 
-// An ID that was not given with --id may be a misspelled name of a cluster or of a kind.
-Status cancel_by_id(Context& context, const ClusterView& view, const std::string& id, bool is_option) {
+Status cancel_by_id(Context& context, const ClusterView& view, const std::vector<api::Operation>& all,
+                    const std::string& id) {
     context.remote.catch_interrupts();
-    const std::vector<api::Operation> all = list_operations(context, view);
-    if (!is_option && std::ranges::count(all, id, &api::Operation::id) == 0)
-        return fail(
-            ErrorCode::not_found,
-            fmt::format("no cluster, kind or operation is named \"{}\"; see `pgherd ctl operations`", id));
     PGHERD_TRY(const api::Operation operation, ordered_operation(all, id));
     if (!operation.open())
         return fail(ErrorCode::conflict, "the operation has already finished: " + operation.text);
@@ -190,7 +185,8 @@ Status cancel(Context& context, CancelOptions options) {
     if (options.members.role != RoleFilter::any && what != "restart")
         return invalid("--role applies only to `cancel restart`");
     PGHERD_TRY(const Loaded loaded, context.remote.load());
-    if (!options.id.empty()) return cancel_by_id(context, loaded.view, options.id, true);
+    if (!options.id.empty())
+        return cancel_by_id(context, loaded.view, list_operations(context, loaded.view), options.id);
     if (what == "upgrade") return cancel_upgrade(context, loaded.view);
     if (what == "switchover") return cancel_switchover(context, loaded, "cancel");
     if (what == "site-switchover") return cancel_site_switchover(context);
@@ -200,7 +196,12 @@ Status cancel(Context& context, CancelOptions options) {
     }
     if (what.empty()) mention_scheduled(context, loaded.view);
     if (what.empty() || is_kind(what)) return cancel_orders(context, loaded.view, what);
-    return cancel_by_id(context, loaded.view, what, false);
+    const std::vector<api::Operation> all = list_operations(context, loaded.view);
+    if (std::ranges::count(all, what, &api::Operation::id) == 0)
+        return fail(
+            ErrorCode::not_found,
+            fmt::format("no cluster, kind or operation is named \"{}\"; see `pgherd ctl operations`", what));
+    return cancel_by_id(context, loaded.view, all, what);
 }
 
 }  // namespace
