@@ -4,7 +4,6 @@ import itertools
 import json
 import subprocess
 import threading
-from pathlib import Path
 
 from herdtest import joined, paths, processes
 from herdtest.booted import Machine
@@ -45,10 +44,7 @@ class Deployment:
             stack.enter_context(meanwhile(lambda ended, port=port: self._run_clients(port, ended)))
 
     def _found(self, cluster: joined.Cluster, machines: list[Machine], **more: object) -> None:
-        repository = self.s3.repository()
-        for key in ("ca_file", "key_file", "secret_file"):
-            machines[0].write(key, Path(repository[key]).read_text())
-            repository[key] = key
+        repository = self.s3.repository_on(machines[0])
         cluster.init(machines[0], "", tls=TLS, parameters=PARAMETERS, backup={"repositories": {"s3": repository}, **BACKUP}, **more)
         cluster.join(*machines[1:])
 

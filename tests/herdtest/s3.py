@@ -58,6 +58,16 @@ class S3Server:
         return {"bucket": "backups", **server, "region": "us-east-1",
                 "key_file": self.path("key"), "secret_file": self.path("secret")}
 
+    def repository_on(self, machine, **more):
+        """The same for a spec on a machine, which gets a copy of each file."""
+        repository = self.repository() | more
+        for key, path in repository.items():
+            if key.endswith("_file"):
+                with open(path) as file:
+                    machine.write(key, file.read())
+                repository[key] = key
+        return repository
+
     def url(self):
         return f"http{'s' * self.tls}://{self.host}:{self.port}"
 

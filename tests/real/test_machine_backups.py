@@ -1,6 +1,4 @@
 """Backups on machines, which can vanish without closing their connections."""
-import pathlib
-
 import pytest
 
 from herdtest import joined
@@ -23,10 +21,7 @@ def cluster(tmp_path, request):
         etcd.start()
         s3 = S3Server(str(tmp_path), client.address, client.command)
         request.addfinalizer(s3.stop)
-        repository = s3.start().repository()
-        for key in ("ca_file", "key_file", "secret_file"):
-            db1.write(key, pathlib.Path(repository[key]).read_text())
-            repository[key] = key
+        repository = s3.start().repository_on(db1)
         cluster.init(db1, f"--etcd {etcd.endpoint}", backup={"repositories": {"s3": repository}}, pooler=False, monitoring=False)
         cluster.join(db2)
         cluster.wait_healthy()

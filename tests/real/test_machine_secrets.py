@@ -1,6 +1,4 @@
 """Secrets that only the first machine has reach those that join: the access to an external etcd, and the keys of a repository."""
-import pathlib
-
 from herdtest import guarded_etcd, joined
 from herdtest.s3 import S3Server
 from herdtest.waiting import wait_for
@@ -15,10 +13,7 @@ def test_a_joined_member_logs_in_to_etcd_and_restores_from_an_encrypted_reposito
             db1.write(name, (tmp_path / name).read_text())
         s3 = S3Server(str(tmp_path / "s3"), client.address, client.command)
         request.addfinalizer(s3.stop)
-        repository = s3.start().repository() | {"passphrase_file": s3.write("passphrase", "right")}
-        for key in ("ca_file", "key_file", "secret_file", "passphrase_file"):
-            db1.write(key, pathlib.Path(repository[key]).read_text())
-            repository[key] = key
+        repository = s3.start().repository_on(db1, passphrase_file=s3.write("passphrase", "right"))
         cluster.init(db1, " ".join(options), backup={"repositories": {"s3": repository}})
         cluster.join(db2)
         cluster.switch_to(db2)
