@@ -1,9 +1,9 @@
 # pgherd: one program that runs PostgreSQL as a herd. See ARCHITECTURE.md for the map of src/.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 # The oldest clang that is new enough, as tools/install chooses it.
 if(NOT DEFINED CMAKE_CXX_COMPILER AND NOT DEFINED ENV{CXX})
-  foreach(version RANGE 19 40)
+  foreach(version RANGE 22 40)
     list(APPEND compilers clang++-${version})
   endforeach()
   find_program(CMAKE_CXX_COMPILER NAMES ${compilers} clang++ c++ REQUIRED)

@@ -3,6 +3,8 @@
 #   docker build --build-arg BASE=postgis/postgis:18-3.6 --build-arg OLDEST=17 -t pgherd:postgis .
 ARG BASE
 
+FROM docker.io/mambaorg/micromamba:2 AS micromamba
+
 FROM debian:trixie-slim AS system
 COPY deploy/image/packages deploy/image/before deploy/image/after /recipe/
 RUN set -eu; \
@@ -15,10 +17,11 @@ RUN set -eu; \
 
 FROM system AS workshop
 RUN cp /var/lib/dpkg/status /status && mkdir -p /usr/share/man/man1 && apt-get update && \
-    apt-get install -y --no-install-recommends binutils clang-19 lld-19 make python3
+    apt-get install -y --no-install-recommends binutils ca-certificates clang-22 lld-22 make python3
 ARG POSTGRES
 ARG OLDEST
-COPY deploy/image/*.py build/micromamb[a] /usr/local/bin/
+COPY --from=micromamba /bin/micromamba /usr/local/bin/
+COPY deploy/image/*.py /usr/local/bin/
 RUN /usr/local/bin/servers.py ${POSTGRES:+--postgres "$POSTGRES"} ${OLDEST:+--from "$OLDEST"} /status /servers
 
 FROM system AS postgres
@@ -42,8 +45,9 @@ RUN /recipe/adapt "$OLDEST" && rm -r /recipe
 # What is compiled on Debian 12 also runs on later releases. This stage comes late, so that an unsuitable base is refused before it.
 FROM debian:bookworm-slim AS compiler
 WORKDIR /source
-COPY tools/install tools/apt-packages.txt tools/
-RUN tools/install build libraries
+COPY --from=micromamba /bin/micromamba /usr/local/bin/
+COPY tools/install tools/apt-packages.txt tools/toolchain tools/
+RUN tools/install build libraries ca-certificates && tools/toolchain c++
 COPY . .
 ARG JOBS
 RUN CCACHE_DISABLE=1 DEV_JOBS=$JOBS ./dev build release pgherd && strip -o /pgherd build/release/pgherd

@@ -12,7 +12,7 @@
 add_library(pgherd_warnings INTERFACE)
 target_compile_options(pgherd_warnings INTERFACE
   -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Wold-style-cast -Wunused -Woverloaded-virtual
-  -Wno-missing-field-initializers -Wno-missing-designated-field-initializers -fno-omit-frame-pointer ${PGHERD_QUIET})
+  -Wno-missing-field-initializers -Wno-missing-designated-field-initializers -fno-omit-frame-pointer)
 if(PGHERD_WERROR)
   target_compile_options(pgherd_warnings INTERFACE -Werror)
 endif()
@@ -23,9 +23,6 @@ endif()
 if(PGHERD_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
-# Most code waits for others. Small code serves it better, in memory and in the time to compile it.
-add_library(pgherd_small_code INTERFACE)
-target_compile_options(pgherd_small_code INTERFACE "$<$<CONFIG:Release>:SHELL:-O1 -mllvm -inline-threshold=0>")
 include(PgherdPrecompiled)
 
 # pgherd_wing(agent USES lib cluster): the wings whose modules those of this wing may depend on.
@@ -101,9 +98,10 @@ function(pgherd_add_tests name target program folder label)
   add_executable(${program} ${tests})
   target_link_libraries(${program} PRIVATE ${target} pgherd_warnings GTest::gtest_main)
   if(M_OPTIMIZED_TESTS)
-    pgherd_use_precompiled(${program} ${ARGN})
+    pgherd_compile(${program} fast ${ARGN})
   else()
-    pgherd_use_test_precompiled(${program} ${ARGN})
+    target_link_libraries(${program} PRIVATE third_party_json)
+    pgherd_compile(${program} test ${ARGN})
   endif()
   target_include_directories(${program} PRIVATE ${folder} ${CMAKE_SOURCE_DIR}/src/lib/base/testing)
   file(RELATIVE_PATH testdata ${CMAKE_SOURCE_DIR} ${folder}/testdata)
@@ -162,12 +160,14 @@ function(pgherd_module)
 
   if(sources)
     if(NOT M_HOT)
-      target_link_libraries(${target} PRIVATE pgherd_small_code)
-    elseif(NOT M_PURE AND NOT M_SYNCHRONOUS)
-      # More inlining only makes coroutines larger.
-      target_compile_options(${target} PRIVATE "$<$<CONFIG:Release>:SHELL:-mllvm -inline-threshold=50>")
+      pgherd_compile(${target} small ${third_party})
+    else()
+      pgherd_compile(${target} fast ${third_party})
+      if(NOT M_PURE AND NOT M_SYNCHRONOUS)
+        # More inlining only makes coroutines larger.
+        target_compile_options(${target} PRIVATE "$<$<CONFIG:Release>:SHELL:-mllvm -inline-threshold=50>")
+      endif()
     endif()
-    pgherd_use_precompiled(${target} ${third_party})
     # The whole archive links with the declared dependencies alone.
     add_executable(${target}_linktest EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/cmake/linktest.cc)
     target_link_libraries(${target}_linktest PRIVATE -Wl,--whole-archive $<TARGET_FILE:${target}> -Wl,--no-whole-archive ${target})

@@ -1,20 +1,31 @@
 # What the compiler must be, and the tools that make the build faster or the program smaller where they are installed.
-if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 19)
-  message(FATAL_ERROR "pgherd needs clang 19 or newer, but the compiler is ${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}. "
-    "Install clang or set CXX, and remove ${CMAKE_BINARY_DIR}. docs/adr/0001-compiler.md has the reasons.")
+if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 22)
+  message(FATAL_ERROR "pgherd needs clang 22 or newer, but the compiler is ${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}. "
+    "Install clang or set CXX, and remove ${CMAKE_BINARY_DIR}. GCC miscompiles coroutines; see docs/adr/0001-compiler.md.")
 endif()
 string(REGEX MATCH "^[0-9]+" compiler_major ${CMAKE_CXX_COMPILER_VERSION})
 
-# A warning that a later compiler or library has added must not keep a user from building.
+# The standard library is that of GCC 16. clang finds it by itself only if it is the distribution's.
+find_program(PGHERD_GCC NAMES g++-16 g++)
+if(PGHERD_GCC AND NOT CMAKE_CXX_FLAGS MATCHES "--gcc-install-dir")
+  execute_process(COMMAND ${PGHERD_GCC} -print-libgcc-file-name OUTPUT_VARIABLE libgcc COMMAND_ERROR_IS_FATAL ANY)
+  cmake_path(GET libgcc PARENT_PATH gcc_folder)
+  cmake_path(NORMAL_PATH gcc_folder)
+  string(APPEND CMAKE_CXX_FLAGS " --gcc-install-dir=${gcc_folder}")
+endif()
 include(CheckCXXSourceCompiles)
 check_cxx_source_compiles("#include <version>
-  static_assert(__clang_major__ == 19 && _GLIBCXX_RELEASE <= 14);
+  static_assert(_GLIBCXX_RELEASE >= 16);
+  int main() {}" PGHERD_HAS_LIBSTDCXX_16)
+if(NOT PGHERD_HAS_LIBSTDCXX_16)
+  message(FATAL_ERROR "pgherd needs the libstdc++ of GCC 16 or newer. Put its g++ on the PATH, and remove ${CMAKE_BINARY_DIR}.")
+endif()
+
+# A warning that a later compiler or library has added must not keep a user from building.
+check_cxx_source_compiles("#include <version>
+  static_assert(__clang_major__ == 22 && _GLIBCXX_RELEASE == 16);
   int main() {}" PGHERD_WARNINGS_ARE_KNOWN)
 option(PGHERD_WERROR "Treat warnings as errors" ${PGHERD_WARNINGS_ARE_KNOWN})
-if(NOT PGHERD_WARNINGS_ARE_KNOWN)
-  # Later libraries mark std::expected as nodiscard, and a write to a client that may be gone drops its result.
-  set(PGHERD_QUIET -Wno-unused-value)
-endif()
 
 # cached-compile needs all compilers to run in the build folder, as they do with Ninja.
 if(NOT DEFINED CMAKE_CXX_COMPILER_LAUNCHER AND CMAKE_GENERATOR STREQUAL "Ninja")
@@ -39,4 +50,7 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release")
   if(PGHERD_HAS_STATIC_LIBSTDCXX)
     add_link_options(-static-libstdc++ -static-libgcc)
   endif()
+elseif(gcc_folder)
+  # The sanitizers need the shared libstdc++, and the system's may be older.
+  add_link_options(LINKER:-rpath,${gcc_folder})
 endif()

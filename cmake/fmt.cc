@@ -1,4 +1,4 @@
-// {fmt} for the programs that do not link its shared library, which is the only one that Debian has.
+// {fmt} as a static library. Debian has only the shared one.
 //
 // This is fmt's header-only form, compiled once. `used` keeps the functions that its library would export.
 #define FMT_HEADER_ONLY

@@ -159,14 +159,14 @@ target_compile_definitions(pgherd_lib_version PRIVATE PGHERD_VERSION="${PROJECT_
 # The program that the tests run and the image holds. cmake/PgherdThirdParty.cmake explains the three ways to link.
 add_executable(pgherd cli/pgherd.cc)
 target_link_libraries(pgherd PRIVATE pgherd::cli_main pgherd_warnings)
-pgherd_use_precompiled(pgherd)
+pgherd_compile(pgherd small)
 set_target_properties(pgherd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
-# The program that is installed. The libraries that are named here come before those of -static-libstdc++, and so they win.
+# The program that is installed.
 if(NOT CMAKE_CROSSCOMPILING)
   add_executable(pgherd_shared cli/pgherd.cc)
-  target_link_libraries(pgherd_shared PRIVATE stdc++ gcc_s pgherd::cli_main pgherd_warnings)
-  pgherd_use_precompiled(pgherd_shared)
+  target_link_libraries(pgherd_shared PRIVATE pgherd::cli_main pgherd_warnings)
+  pgherd_compile(pgherd_shared small)
   target_link_options(pgherd_shared PRIVATE LINKER:--gc-sections)
   set_target_properties(pgherd_shared PROPERTIES OUTPUT_NAME pgherd RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/installed PGHERD_SHARED ON)
 endif()
@@ -175,4 +175,9 @@ endif()
 add_executable(dispatch platform/dispatch.cc)
 target_link_libraries(dispatch PRIVATE pgherd::platform_charm_hooks pgherd_warnings)
 target_link_options(dispatch PRIVATE -static -s)
+# A libstdc++ that was built for an old C library refers to these only weakly, which a static link would leave at null.
+foreach(name create join detach once key_create key_delete getspecific setspecific cond_wait cond_signal cond_broadcast cond_destroy
+             rwlock_rdlock rwlock_wrlock rwlock_unlock)
+  target_link_options(dispatch PRIVATE LINKER:--undefined=pthread_${name})
+endforeach()
 set_target_properties(dispatch PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR} PGHERD_STATIC ON EXCLUDE_FROM_ALL ON)

@@ -83,7 +83,7 @@ jobs:
       packages: write
     steps:
       - run: |
-          apt-get update && apt-get install --yes --no-install-recommends ca-certificates gh git python3 skopeo
+          apt-get update && apt-get install --yes --no-install-recommends ca-certificates gh git skopeo
           git config --system safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
         with:
@@ -94,7 +94,7 @@ jobs:
         with:
           init-shell: none
       - name: Fetch Helm
-        run: PYTHONPATH=tests python3 -c 'import os; from herdtest import helm; print(os.path.dirname(helm.program()))' >>"$GITHUB_PATH"
+        run: ./dev python -c 'import os; from herdtest import helm; print(os.path.dirname(helm.program()))' >>"$GITHUB_PATH"
       - name: Log in to the registry
         run: |
           skopeo login --username "$GITHUB_ACTOR" --password-stdin ghcr.io <<<"$TOKEN"

@@ -1,6 +1,6 @@
 """Two sites under writes, with a planned operation or a fault every minute. It fails if a commit is lost, a command fails, the sites
 do not recover by themselves, or memory, descriptors, files or the store keep growing. It needs root, `./dev package`, and
-`PYTHONPATH=tests python3 -m herdtest.fetch machines s3`."""
+`./dev python -m herdtest.fetch machines s3`."""
 import argparse
 import contextlib
 import itertools

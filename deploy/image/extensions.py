@@ -44,7 +44,7 @@ def compile_into(root: pathlib.Path, source: pathlib.Path, kit: Kit) -> None:
 def _compiler(kit: Kit) -> dict[str, str]:
     triple = _TRIPLES[kit.architecture]
     target = f"--target={triple}" + (f" --sysroot={kit.c_library}" if kit.c_library else "")
-    return {"CC": f"clang-19 {target}", "CXX": f"clang++-19 {target}", "CFLAGS": _FLAGS, "CXXFLAGS": _FLAGS,
+    return {"CC": f"clang-22 {target}", "CXX": f"clang++-22 {target}", "CFLAGS": _FLAGS, "CXXFLAGS": _FLAGS,
             "CPPFLAGS": f"-D_GNU_SOURCE -D_FORTIFY_SOURCE=2 -isystem {kit.other_headers} -isystem {kit.other_headers / triple}",
             "LDFLAGS": "-fuse-ld=lld -s -Wl,-z,relro,-z,now,--as-needed"}
 

@@ -19,7 +19,7 @@ class Canonical(Partners):
     """It runs on the host of the deployment's etcd. Whatever it starts ends with it."""
 
     def __init__(self, deployment, name, source, packages, folder):
-        venv = pypi.environment(name, f"ops[testing]=={ops.VERSION}", "psycopg2-binary==2.9.12", "tenacity==9.1.4", *packages)
+        venv = pypi.environment(name, f"ops[testing]=={ops.VERSION}", "psycopg2-binary==2.9.13", "tenacity==9.1.4", *packages)
         shutil.copytree(source, folder / "charm")
         (folder / "charm/venv").symlink_to(venv)
         self.host, self.hosts = deployment.net["etcd"], folder / "hosts"

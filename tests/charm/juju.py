@@ -3,6 +3,7 @@ import contextlib
 import json
 import os
 import subprocess
+import sys
 import tempfile
 import time
 
@@ -89,7 +90,7 @@ class Juju:
     def hook(self, unit, name, **more):
         """What the hook has set takes effect if it ends well."""
         self._write("pending.json", self.state)
-        command = [os.path.join(HERE, "hook_tools"), self.dispatch]
+        command = [sys.executable, "-SE", os.path.join(HERE, "hook_tools"), self.dispatch]
         done = self.run(unit, command, self._environment(unit, JUJU_HOOK_NAME=name, JUJU_DISPATCH_PATH=f"hooks/{name}", **more))
         if done.returncode == 0:
             with open(self._path("pending.json")) as file:

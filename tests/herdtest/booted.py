@@ -1,6 +1,6 @@
 """Debian 12 machines that boot a real systemd, under systemd-nspawn.
 
-usage: PYTHONPATH=tests python3 -m herdtest.booted COUNT    boots so many, until Ctrl-C or SIGTERM
+usage: ./dev python -m herdtest.booted COUNT    boots so many, until Ctrl-C or SIGTERM
 
 db1 to db7 have the addresses 10.0.0.11 to 10.0.0.17, a client has 10.0.0.1, and no route leads out. Each machine's disk is an overlay
 on the root from booted_root.py, with pgherd's package in root's home. The machines share the host's clock, memory and page cache, so a
@@ -20,7 +20,6 @@ import uuid
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import TypeVar
 
 from . import booted_root, cache, cgroups, fresh_debian, paths, privileges, processes
 from .etcd import Etcd
@@ -29,7 +28,6 @@ from .net import Host, Net
 from .waiting import CommandFailed, wait_for
 from .writer import Writer
 
-T = TypeVar("T")
 NAMES = tuple(f"db{number}" for number in range(1, 8))
 _WANTS_REBOOT = 133  # an exit status of systemd-nspawn
 # Runs in a mount namespace of its own. systemd-nspawn keeps state under /run/systemd by the machine's name, which other sites use too.
@@ -211,7 +209,7 @@ class Machine:
         wait_for(f"the processes of {self} to end", ended, 120)
 
 
-def on_each(machines: Iterable[Machine], action: Callable[[Machine], T]) -> list[T]:
+def on_each[T](machines: Iterable[Machine], action: Callable[[Machine], T]) -> list[T]:
     """In parallel, as in on_each(machines, Machine.install)."""
     with ThreadPoolExecutor(len(NAMES)) as pool:
         return list(pool.map(action, machines))

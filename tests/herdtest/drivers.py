@@ -11,12 +11,12 @@ SOURCES = pathlib.Path(paths.ROOT, "tests/real/drivers")
 
 def program(name):
     """The machine's own, or else that of conda-forge."""
-    package = {"java": "openjdk=21", "go": "go-nocgo=1.25", "node": "nodejs=22"}[name]
+    package = {"java": "openjdk=25", "go": "go-nocgo=1.27", "node": "nodejs=26"}[name]
     return shutil.which(name) or os.path.join(conda.environment(f"drivers/{name}", package), "bin", name)
 
 
 def python():
-    return os.path.join(pypi.environment("drivers", "psycopg[binary]==3.3.9", "asyncpg==0.32.0"), "bin", "python")
+    return os.path.join(pypi.environment("drivers", "psycopg[binary]==3.3.11", "asyncpg==0.32.0"), "bin", "python")
 
 
 def jdbc():
@@ -25,7 +25,7 @@ def jdbc():
 
 
 def pgx():
-    source, module = SOURCES / "pgx.go", "github.com/jackc/pgx/v5@v5.8.0"
+    source, module = SOURCES / "pgx.go", "github.com/jackc/pgx/v5@v5.14.1"
 
     def build(folder):
         shutil.copy(source, folder)

@@ -1,6 +1,6 @@
 """Runs programs for arm64 with Debian 13's QEMU. Debian 12's refuses PR_SET_CHILD_SUBREAPER, without which no guard starts.
 
-usage: PYTHONPATH=tests python3 -m herdtest.emulator COMMAND…"""
+usage: ./dev python -m herdtest.emulator COMMAND…"""
 import contextlib
 import os
 import pathlib

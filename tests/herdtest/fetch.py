@@ -1,6 +1,6 @@
 """Fetches what tests need into the cache, so that they can run without a network.
 
-usage: PYTHONPATH=tests python3 -m herdtest.fetch [GROUP...]
+usage: ./dev python -m herdtest.fetch [GROUP...]
 
   journeys    ops, and Debian 12's PostgreSQL, PgBouncer, pgBackRest, exporter and etcd unless they are installed
   s3          the S3 server

@@ -35,7 +35,7 @@ def _debian():
 
 
 def _python(source):
-    environment = pypi.environment("frameworks", "psycopg[binary]==3.3.9", "psycopg-pool==3.3.4", "procrastinate==3.10.0")
+    environment = pypi.environment("frameworks", "psycopg[binary]==3.3.11", "psycopg-pool==3.3.4", "procrastinate==3.12.0")
     return [f"{environment}/bin/python", "-B", str(SOURCES / source)]
 
 

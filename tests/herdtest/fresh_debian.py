@@ -1,6 +1,7 @@
 """A fresh Debian 12 that knows nothing of the checkout, as a root directory with namespaces of its own.
 
-It has apt and no more. The packages that tests install are already in apt's cache, so they need no network."""
+It has apt, and in /usr/local the GCC and CMake that the guide asks for. The system's libstdc++ is still that of Debian 12. The packages
+that tests install are already in apt's cache, so they need no network."""
 import contextlib
 import os
 import pathlib
@@ -11,10 +12,11 @@ import subprocess
 import tempfile
 from collections.abc import Iterator
 
-from . import cache, paths, privileges
+from . import cache, conda, paths, privileges
 
 GUIDE = pathlib.Path(paths.ROOT, "docs/install/packages.md")
 OTHER_PACKAGES = ("fish", "zsh", "patroni", "pebble", "systemd")
+TOOLCHAIN = ("gxx_impl_linux-64=16", "cmake=4.4")
 _ENVIRONMENT = ("env", "-i", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LANG=C.UTF-8",
                 "DEBIAN_FRONTEND=noninteractive")
 # This shell stays as process 1, which reaps orphans. Everything ends when its input does.
@@ -60,7 +62,11 @@ def base() -> str:
     def make(folder: str) -> None:
         subprocess.run(["mmdebstrap", "--quiet", "--variant=minbase", "--skip=cleanup/apt", "--dpkgopt=force-unsafe-io", *hooks, "bookworm",
                         f"{folder}/root"], stdin=subprocess.DEVNULL, check=True)
-    return cache.folder("fresh-debian", cache.digest(*hooks), make, keep=1) + "/root"
+        local = pathlib.Path(folder, "root/usr/local")
+        shutil.copytree(conda.environment("fresh-toolchain", *TOOLCHAIN), local / "toolchain", symlinks=True)
+        for name, program in (("g++", "x86_64-conda-linux-gnu-g++"), ("cmake", "cmake")):
+            (local / "bin" / name).symlink_to(f"../toolchain/bin/{program}")
+    return cache.folder("fresh-debian", cache.digest(*hooks, *TOOLCHAIN), make, keep=1) + "/root"
 
 
 class Debian:

@@ -5,7 +5,7 @@ import sys
 
 from . import pypi
 
-VERSION = "3.9.0"
+VERSION = "3.11.0"
 
 
 def environment():

@@ -7,6 +7,7 @@ import functools
 import http.server
 import os
 import pathlib
+import shutil
 import subprocess
 import tempfile
 import threading
@@ -15,6 +16,7 @@ from . import cache, debian, paths, workload_images
 
 MARK = "+stand.in"  # at the end of the versions in the apt source
 _PACKAGES = "postgresql-17,postgresql-17-postgis-3,postgresql-17-postgis-3-scripts,postgresql-17-pgvector,locales"
+_CAS = "/etc/ssl/certs/ca-certificates.crt"
 _BUILD = ("build", "--isolation=chroot", "--pull-never", "--format=docker", "--layers")
 _BASE = """FROM scratch
 ADD root.tar /
@@ -60,11 +62,21 @@ def _add_debian(program, release):
     _run(*program, *_BUILD, f"--tag=docker.io/library/debian:{release}-slim", cache.folder(f"slim-{release}", "1", make))
 
 
+def _add_micromamba(program):
+    """This machine's, under the name of its makers' image."""
+    with tempfile.TemporaryDirectory() as folder:
+        shutil.copy(shutil.which("micromamba"), folder)
+        pathlib.Path(folder, "Dockerfile").write_text("FROM scratch\nCOPY micromamba /bin/\n")
+        _run(*program, *_BUILD, "--tag=docker.io/mambaorg/micromamba:2", folder)
+
+
 def _build(program, kind, context, *options):
     name = f"docker.io/library/{workload_images.name(kind)}"
-    with tempfile.NamedTemporaryFile("w") as proxy:
+    with tempfile.NamedTemporaryFile("w") as proxy, tempfile.NamedTemporaryFile("w") as settings:
         print(_proxy(), file=proxy, flush=True)
-        _run(*program, *_BUILD, f"--volume={proxy.name}:/etc/apt/apt.conf.d/proxy:ro", f"--tag={name}", *options, context)
+        print("ssl_verify: /etc/conda/ca.crt", file=settings, flush=True)  # micromamba trusts the CAs that this machine does
+        files = {proxy.name: "/etc/apt/apt.conf.d/proxy", settings.name: "/etc/conda/.condarc", _CAS: "/etc/conda/ca.crt"}
+        _run(*program, *_BUILD, *(f"--volume={ours}:{theirs}:ro" for ours, theirs in files.items()), f"--tag={name}", *options, context)
     archive = pathlib.Path(workload_images.file(kind))
     archive.parent.mkdir(exist_ok=True)
     archive.unlink(missing_ok=True)
@@ -78,6 +90,7 @@ def build_with_dockerfile():
         _run("git", "clone", "--quiet", "--depth=1", f"file://{paths.ROOT}", clone)
         for release in ("bookworm", "trixie"):
             _add_debian(program, release)
+        _add_micromamba(program)
         _build(program, "dockerfile", clone)
         _run(*program, *_BUILD, "--tag=postgis", base)
         _build(program, "on-base", clone, "--build-arg=BASE=localhost/postgis")

@@ -3,12 +3,13 @@ import os
 
 from . import pypi
 
-VERSION = "4.1.5"
+VERSION = "4.1.6"
+PACKAGES = (f"patroni[etcd3]=={VERSION}", "psycopg2-binary")
 
 
 def environment():
     """The bin directory of the virtual environment."""
-    return os.path.join(pypi.environment("patroni", f"patroni[etcd3]=={VERSION}", "psycopg2-binary"), "bin")
+    return os.path.join(pypi.environment("patroni", *PACKAGES), "bin")
 
 
 def agent():

@@ -6,10 +6,12 @@ import sys
 from . import cache
 
 
-def environment(name, *packages):
-    """The folder of the environment `name`, made on first use."""
+def environment(name, *packages, python=None):
+    """The folder of the environment `name`, made on first use. It is for this Python, unless `python` names another."""
+    python = os.path.realpath(python or sys.executable)
+
     def install(folder):
         print(f"fetching {', '.join(packages)} from PyPI", file=sys.stderr, flush=True)
-        subprocess.run(["/usr/bin/python3", "-m", "venv", folder], check=True)
+        subprocess.run([python, "-m", "venv", folder], check=True)
         subprocess.run([os.path.join(folder, "bin", "pip"), "install", "--quiet", *packages], check=True)
-    return cache.folder(f"pypi/{name}", cache.digest(*packages), install, public=True)
+    return cache.folder(f"pypi/{name}", cache.digest(python, *packages), install, public=True)

@@ -1,7 +1,7 @@
 """What runs PostgreSQL in the survival tests: pgherd from the quickstart, or Patroni beside it to compare with.
 
 $KUBE_AGENT chooses: pgherd (the default), patroni, or patroni-failsafe (with failsafe_mode). Only pgherd is judged; of the others
-the table shows what they do. Patroni's image is the workload image with one more layer: Patroni, and this machine's Python,
+the table shows what they do. Patroni's image is the workload image with one more layer: Patroni, and Debian 12's Python,
 which the workload image has not."""
 import argparse
 import importlib.machinery
@@ -13,7 +13,7 @@ import sys
 import tarfile
 import tempfile
 
-from herdtest import patroni
+from herdtest import patroni, pypi
 from pg import QUICKSTART
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -52,7 +52,8 @@ def _patroni_image(path):
     loader = importlib.machinery.SourceFileLoader("image_build", os.path.join(ROOT, "deploy", "image", "build"))
     build = importlib.util.module_from_spec(importlib.util.spec_from_loader("image_build", loader))
     loader.exec_module(build)
-    packages = os.path.join(os.path.dirname(patroni.environment()), "lib", "python3.11", "site-packages")
+    environment = pypi.environment("patroni-in-image", *patroni.PACKAGES, python="/usr/bin/python3")
+    packages = os.path.join(environment, "lib", "python3.11", "site-packages")
     layer = io.BytesIO()
     with tarfile.open(fileobj=layer, mode="w") as tar:
         _add_python(tar)

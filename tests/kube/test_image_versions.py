@@ -1,6 +1,6 @@
 """The image of each major version, one with extensions of a user's choice, and a volume of the image that was made of Debian 12.
 
-`python3 -m herdtest.fetch images` builds them."""
+`./dev python -m herdtest.fetch images` builds them."""
 import json
 import urllib.request
 

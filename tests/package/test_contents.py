@@ -69,15 +69,16 @@ def test_the_plugin_for_kubectl_is_a_link_to_the_program(unpacked):
     assert "usage: kubectl pgherd" in output(unpacked / "usr/bin/kubectl-pgherd", "--help")
 
 
-def test_the_program_is_hardened_and_its_libraries_are_shared_and_declared(unpacked):
+def test_the_program_is_hardened_and_its_c_libraries_are_shared_and_declared(unpacked):
     elf = output("readelf", "--wide", "--dynamic", "--program-headers", "--dyn-syms", unpacked / "usr/bin/pgherd")
     for sign in ("Flags: NOW PIE", "GNU_RELRO", "__stack_chk_fail"):
         assert sign in elf
     assert "RUNPATH" not in elf
     assert re.search(r"GNU_STACK .* RW ", elf)
-    for library in ("libpq", "libsqlite3", "libyaml-cpp", "libfmt", "libstdc++", "libssl"):
+    for library in ("libpq", "libsqlite3", "libcrypt", "libssl"):
         assert f"Shared library: [{library}.so" in elf
         assert f", {library}" in field("Depends")
+    assert "libstdc++" not in output("ldd", unpacked / "usr/bin/pgherd")  # the system's may be too old
 
 
 def test_its_unit_is_the_one_that_render_writes_with_a_check_of_the_address(unpacked):

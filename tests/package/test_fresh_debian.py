@@ -1,6 +1,6 @@
 """The guide docs/install/packages.md on a fresh Debian 12, followed by an ordinary user.
 
-Before it: ./dev package && PYTHONPATH=tests python3 -m herdtest.fresh_debian"""
+Before it: ./dev package && ./dev python -m herdtest.fresh_debian"""
 import json
 import shutil
 import subprocess

@@ -1,6 +1,6 @@
 """Backups and restores of a running cluster, with real pgBackRest and a directory as the repository.
 
-The long form restores to twenty random moments and finds a damaged backup. For another number: python3 tests/real/test_backup.py 50
+The long form restores to twenty random moments and finds a damaged backup. For another number: ./dev python tests/real/test_backup.py 50
 """
 import contextlib
 import glob

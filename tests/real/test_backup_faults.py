@@ -1,6 +1,6 @@
 """Backups into a real S3 server over TLS, while things go wrong: each leaves nothing lost and a state that heals by itself.
 
-The long form has the bucket away for ten minutes under load. For other seconds: python3 tests/real/test_backup_faults.py 60
+The long form has the bucket away for ten minutes under load. For other seconds: ./dev python tests/real/test_backup_faults.py 60
 """
 import contextlib
 import fcntl

@@ -1,6 +1,6 @@
 """The same steps with Patroni (from PyPI) and with pgherd, side by side. What an operator and his scripts can observe must be the same.
 
-Another PostgreSQL than the newest one that is installed: POSTGRES_BIN=/path/to/its/bin python3 -m pytest tests/real/test_like_patroni.py
+Another PostgreSQL than the newest one that is installed: POSTGRES_BIN=/path/to/its/bin ./dev python -m pytest tests/real/test_like_patroni.py
 """
 import json
 import os

@@ -1,6 +1,6 @@
 """TLS of a cluster of `pgherd up`: clients verify it, also while certificates and their authority are renewed.
 
-PGHERD_LONG=1 renews for ten minutes. For other times: python3 tests/real/test_tls.py CERTIFICATE AUTHORITY DURATION, in seconds.
+PGHERD_LONG=1 renews for ten minutes. For other times: ./dev python tests/real/test_tls.py CERTIFICATE AUTHORITY DURATION, in seconds.
 """
 import collections
 import contextlib

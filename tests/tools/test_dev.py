@@ -11,7 +11,7 @@ from herdtest import paths
 pytestmark = pytest.mark.journey
 
 PROJECT = """
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 set(CMAKE_CXX_COMPILER {compiler})
 project(small CXX)
 include(cmake/PgherdToolchain.cmake)
@@ -49,12 +49,12 @@ class Machine:
 
     def checkout(self, name):
         checkout = self.root / name
-        for path in ("dev", "CMakePresets.json", "cmake/PgherdToolchain.cmake", "cmake/cached-compile"):
+        for path in ("dev", "CMakePresets.json", "cmake/PgherdToolchain.cmake", "cmake/cached-compile", ".python-version",
+                     "tools/requirements.txt", "tools/toolchain"):
             (checkout / path).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(pathlib.Path(paths.ROOT, path), checkout / path)
-        (checkout / "tools").mkdir()
         (checkout / "tools/install").symlink_to(shutil.which("true"))
-        compiler = next(filter(shutil.which, [*(f"clang++-{version}" for version in range(19, 41)), "clang++"]))
+        compiler = next(filter(shutil.which, [*(f"clang++-{version}" for version in range(22, 41)), "clang++"]))
         (checkout / "CMakeLists.txt").write_text(PROJECT.format(compiler=compiler, system=self.root / "include"))
         (checkout / "small.cc").write_text(PROGRAM)
         (checkout / "embedded").write_bytes(b"\0")
@@ -104,6 +104,13 @@ def test_a_checkout_that_was_copied_builds_its_own_sources(tmp_path):
     copy = shutil.copytree(original, tmp_path / "copy", symlinks=True)
     (copy / "embedded").write_bytes(b"\1")
     assert machine.build(copy)[1] == 1
+
+
+def test_gcc_is_refused_with_the_reason(tmp_path):
+    checkout = Machine(tmp_path).checkout("checkout")
+    (checkout / "CMakeLists.txt").write_text(PROJECT.format(compiler="g++", system=tmp_path))
+    done = subprocess.run([checkout / "dev", "build"], capture_output=True, text=True, check=False)
+    assert done.returncode == 1 and "GCC miscompiles coroutines" in " ".join(done.stderr.split()), done
 
 
 def test_the_tests_do_not_inherit_the_repository_of_a_git_hook(tmp_path):

@@ -9,7 +9,7 @@ from herdtest import paths
 
 pytestmark = pytest.mark.journey
 NOBLE = {"clang": "clang-18", "libboost-dev": "libboost1.83-dev", "postgresql": "postgresql-16"}
-OFFERED = "clang-18 clang-19 clang-20 clang-format-19 libboost1.74-dev libboost1.83-dev libboost1.88-dev postgresql-14 postgresql-16"
+OFFERED = "clang-18 clang-22 clang-23 clang-format-22 libboost1.74-dev libboost1.83-dev libboost1.88-dev postgresql-14 postgresql-16"
 
 
 @pytest.fixture
@@ -38,10 +38,10 @@ def install(programs, *words):
 
 
 @pytest.mark.parametrize(("defaults", "installed", "expected"), [
-    (NOBLE, "", "clang-19 libboost-json1.83-dev postgresql-16-pgaudit"),
-    (NOBLE, "clang-18 libboost1.74-dev postgresql-13", "clang-19 libboost-json1.83-dev postgresql-16-pgaudit"),
-    (NOBLE, "clang-20 libboost1.88-dev postgresql-14", "clang-20 libboost-json1.88-dev postgresql-14-pgaudit"),
-    ({**NOBLE, "clang": "clang-20", "libboost-dev": "libboost1.74-dev"}, "", "clang-20 libboost-json1.83-dev postgresql-16-pgaudit"),
+    (NOBLE, "", "clang-22 libboost-json1.83-dev postgresql-16-pgaudit"),
+    (NOBLE, "clang-18 libboost1.74-dev postgresql-13", "clang-22 libboost-json1.83-dev postgresql-16-pgaudit"),
+    (NOBLE, "clang-23 libboost1.88-dev postgresql-14", "clang-23 libboost-json1.88-dev postgresql-14-pgaudit"),
+    ({**NOBLE, "clang": "clang-23", "libboost-dev": "libboost1.74-dev"}, "", "clang-23 libboost-json1.83-dev postgresql-16-pgaudit"),
     (NOBLE, "postgresql-14 postgresql-16", "postgresql-16-pgaudit"),
     ({**NOBLE, "postgresql": "postgresql-20"}, "", "postgresql-16-pgaudit")])
 def test_an_installed_version_comes_before_the_default_and_that_before_any_other(programs, defaults, installed, expected):
@@ -55,12 +55,12 @@ def test_a_system_whose_compilers_are_too_old_is_refused_by_name(programs):
     add_apt(programs, NOBLE, "clang-18", "")
     done = install(programs, "--list", "build")
     assert (done.returncode, done.stdout) == (1, "")
-    assert "no version of clang from 19 on" in done.stderr
+    assert "no version of clang from 22 on" in done.stderr
 
 
 def test_without_apt_all_that_is_missing_is_named_and_what_is_optional_is_not(programs):
     add(programs, "cmake", "")
-    add(programs, "clang++-21", "! grep -q yaml-cpp")  # it finds every header but this one
+    add(programs, "clang++-23", "! grep -q yaml-cpp")  # it finds every header but this one
     done = install(programs, "build", "libraries")
     assert (done.returncode, [line.split()[0] for line in done.stderr.splitlines()[1:]]) == (1, ["ninja", "<yaml-cpp/yaml.h>"])
     add(programs, "ninja", "")

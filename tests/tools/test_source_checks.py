@@ -63,7 +63,7 @@ def test_clang_tidy_reports_a_chosen_file_of_a_module_and_no_other(checkout, nam
     checkout(f"src/lib/some/{name}", "inline bool same(int a) { return a == a; }\n")
     whole = checkout("build/release/unity/src/lib/some.cc", f'#include "lib/some/{name}"\n')
     os.symlink("../../src", "build/release/include")
-    commands = {whole: ["clang++-19", "-Ibuild/release/include"]}
+    commands = {whole: ["clang++-22", "-Ibuild/release/include"]}
     unit = clang_tidy.unit_of(f"src/lib/some/{name}", commands)
     assert clang_tidy.findings(*unit, ["src/lib/some/other.cc"]) == ""
     assert "misc-redundant-expression" in clang_tidy.findings(*unit, [f"src/lib/some/{name}"])

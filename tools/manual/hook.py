@@ -79,8 +79,13 @@ def on_files(files: Files, config: MkDocsConfig) -> None:
             unread.append(path)
 
 
+def _source(page: Page) -> str:
+    assert page.file.abs_src_path, "every page comes from a file"
+    return os.path.relpath(page.file.abs_src_path)
+
+
 def on_page_markdown(markdown: str, page: Page, **_: object) -> str:
-    path = os.path.relpath(page.file.abs_src_path)
+    path = _source(page)
     if not path.endswith(".md"):
         language = pathlib.Path(path).suffix[1:].replace("yml", "yaml")
         # Read anew, because MkDocs takes the first lines of a YAML file for the page's metadata.
@@ -94,6 +99,6 @@ def on_page_markdown(markdown: str, page: Page, **_: object) -> str:
 
 
 def on_page_content(html: str, page: Page, **_: object) -> None:
-    path = os.path.relpath(page.file.abs_src_path)
+    path = _source(page)
     if path.endswith(".md") and (difference := github.difference(pathlib.Path(path).read_text(), html)):
         log.warning(f"{path}: {difference}; a blank line before or after a block usually mends that")

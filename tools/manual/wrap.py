@@ -28,7 +28,7 @@ def _filled(lines: list[str], prefix: str) -> list[str]:
 def _wrapped_part(part: str) -> str:
     lines = part.split("\n")
     for token in reversed(PARSER.parse(part)):
-        if token.type != "paragraph_open":
+        if token.type != "paragraph_open" or not token.map:
             continue
         own = lines[slice(*token.map)]
         # Quotations, HTML and paragraphs with a forced line break stay as they are.

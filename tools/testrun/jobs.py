@@ -24,8 +24,8 @@ class Job:
     name: str
     command: Sequence[str]
     pool: Pool
-    needs: Sequence["Job"] = ()
-    after: Sequence["Job"] = ()  # like `needs`, but this job also runs if one of those was skipped
+    needs: Sequence[Job] = ()
+    after: Sequence[Job] = ()  # like `needs`, but this job also runs if one of those was skipped
     environment: Mapping[str, str] = dataclasses.field(default_factory=dict)
     packages: Sequence[str] = ()  # groups of tools/apt-packages.txt
     privileges: Sequence[str] = ()  # it is skipped without these; see tests/herdtest/privileges.py
@@ -44,7 +44,7 @@ class Job:
         return f"{self.lane}-{self.name}".replace("/", "-").replace(" ", "-")
 
     @property
-    def waits_for(self) -> Sequence["Job"]:
+    def waits_for(self) -> Sequence[Job]:
         return (*self.needs, *self.after)
 
 

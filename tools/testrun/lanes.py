@@ -86,7 +86,8 @@ USES = {"s3": S3, "frameworks": FRAMEWORKS, **dict.fromkeys(("azurite", "sftp", 
 LONG_USES = {"drivers": _download("drivers"), "programs": _download("postgres"), "workload_images": OTHER_IMAGES,
              "other_images": OTHER_IMAGES,
              "virtual": dataclasses.replace(_download("virtual", privileges=ROOT), packages=("run", "test", "image", "emulators")),
-             "old_release": dataclasses.replace(_download("release", "python3", "tests/releases/old_release.py"), pool=COMPUTING)}
+             "old_release": dataclasses.replace(_download("release", "python3", "tests/releases/old_release.py"), pool=COMPUTING,
+                                                packages=("build", "libraries", "releases"))}
 
 # --- tests in Python -----------------------------------------------------------------------------------------------------------------
 
@@ -108,7 +109,7 @@ def _program() -> dict[str, str]:
 
 
 def _pytest(lane: str, file: str, *options: str, needs: Sequence[Job] = (), **environment: str) -> Job:
-    pytest = ("/usr/bin/python3", "-m", "pytest", "-ra", "-q", "-p", "no:cacheprovider", "--durations=5", file, *options)
+    pytest = ("python3", "-m", "pytest", "-ra", "-q", "-p", "no:cacheprovider", "--durations=5", file, *options)
     on_kubernetes = [KUBERNETES, IMAGE] if file.startswith("tests/kube/") else []
     job = Job(lane, file.removeprefix("tests/"), ("tools/isolated", *pytest), TESTS, needs=[PACKAGE, *on_kubernetes, *needs],
               environment={**_program(), **environment}, packages=("run", "test"), cores=RESERVED.get(file), file=file,

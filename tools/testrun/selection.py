@@ -18,7 +18,7 @@ def named(word: str, lanes: Lanes) -> list[Job]:
     if word in SUITES or word in lanes:
         return [job for lane in SUITES.get(word, [word]) for job in lanes[lane]]
     if "::" in word:
-        raise ValueError("single tests are run with `python3 -m pytest`")
+        raise ValueError("single tests are run with `./dev python -m pytest`")
     lane, _, path = word.rpartition(":")
     if lane and lane not in SUITES and lane not in lanes:
         raise ValueError(f'there is no lane "{lane}" of the tests')

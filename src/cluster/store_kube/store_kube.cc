@@ -309,8 +309,9 @@ asio::awaitable<Result<Revision>> KubeStore::write(Swap swap, Instant deadline) 
         spawn(loop_, lead_no_clients_to(former));
     // An object whose only record was deleted is deleted, too.
     if (!swap.value && *changed && *kind == Kind::main && layout_.own_object(swap.key))
-        co_await writer_.erase(*kind, object, (*changed)->object.uid, (*changed)->object.version,
-                               std::min(deadline, loop_.clock().now() + kTidyLimit));
+        std::ignore =
+            co_await writer_.erase(*kind, object, (*changed)->object.uid, (*changed)->object.version,
+                                   std::min(deadline, loop_.clock().now() + kTidyLimit));
     if (*kind == Kind::pod && *changed) watches_.show(Kind::pod, (*changed)->object);
     co_return revision;
 }

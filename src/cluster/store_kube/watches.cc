@@ -295,8 +295,8 @@ asio::awaitable<void> Watches::clear_records(std::vector<Place> places, Instant 
         const auto cleared = co_await writer_.change(place.kind, place.object, std::move(judge), deadline);
         if (!cleared) co_return;
         if (*cleared && place.kind == Kind::main && layout_.own_object(place.key))
-            co_await writer_.erase(place.kind, place.object, (*cleared)->object.uid,
-                                   (*cleared)->object.version, deadline);
+            std::ignore = co_await writer_.erase(place.kind, place.object, (*cleared)->object.uid,
+                                                 (*cleared)->object.version, deadline);
     }
 }
 

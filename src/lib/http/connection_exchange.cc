@@ -138,9 +138,8 @@ asio::awaitable<Ending> ConnectionExchange::refuse(error_code error) {
 asio::awaitable<Ending> ConnectionExchange::refuse(int status, std::string why) {
     keep_alive_ = false;
     method_ = "GET";
-    const Status sent =
-        co_await answer({status, fmt::format("cannot read the request: {}\n", why), "text/plain", {}});
-    co_return sent ? Ending::close_unread : Ending::close;
+    co_await answer({status, fmt::format("cannot read the request: {}\n", why), "text/plain", {}});
+    co_return answer_ == Answer::finished ? Ending::close_unread : Ending::close;
 }
 
 asio::awaitable<Ending> ConnectionExchange::settle() {
@@ -265,18 +264,17 @@ Status ConnectionExchange::sent(const Transferred& what) {
     return {};
 }
 
-asio::awaitable<Status> ConnectionExchange::answer(HttpResponse response) {
-    if (answer_ != Answer::none) co_return fail("the response was already sent");
+asio::awaitable<void> ConnectionExchange::answer(HttpResponse response) {
+    if (answer_ != Answer::none) co_return;
     answer_ = Answer::begun;
     keep_alive_ = keep_alive_ && rest_is_small();
     const std::string head = response_head(response, method_, Length::known, keep_alive_);
-    if (!usable()) co_return has_gone();
+    if (!usable()) co_return;
     begin_sending();
     const bool without_body = answers_without_body(method_, response.status);
-    Status done = sent(co_await connection_->transport().write_at_once(
+    const Status done = sent(co_await connection_->transport().write_at_once(
         head, without_body ? std::string_view() : response.body));
     if (done) answer_ = Answer::finished;
-    co_return done;
 }
 
 asio::awaitable<Status> ConnectionExchange::begin(HttpResponse response) {

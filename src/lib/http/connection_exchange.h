@@ -34,7 +34,7 @@ class ConnectionExchange final : public ServerExchange,
 
     asio::awaitable<Result<std::string_view>> read() override;
     asio::awaitable<Result<std::string>> read_all(std::size_t limit) override;
-    asio::awaitable<Status> answer(HttpResponse response) override;
+    asio::awaitable<void> answer(HttpResponse response) override;
     asio::awaitable<Status> begin(HttpResponse head) override;
     asio::awaitable<Status> write(std::string_view piece) override;
     asio::awaitable<Status> finish() override;

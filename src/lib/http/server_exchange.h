@@ -36,8 +36,8 @@ class ServerExchange {
     // the handler answers itself.
     virtual boost::asio::awaitable<Result<std::string>> read_all(std::size_t limit) = 0;
 
-    // The whole answer at once. An error says that the client has gone; nothing is to be done about it.
-    virtual boost::asio::awaitable<Status> answer(HttpResponse response) = 0;
+    // The whole answer at once. It is dropped if the client has gone, or has had an answer.
+    virtual boost::asio::awaitable<void> answer(HttpResponse response) = 0;
     // An answer in pieces. `head.body` is ignored. Without `finish` the client sees a broken answer.
     virtual boost::asio::awaitable<Status> begin(HttpResponse head) = 0;
     virtual boost::asio::awaitable<Status> write(std::string_view piece) = 0;

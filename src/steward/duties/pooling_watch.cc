@@ -42,7 +42,7 @@ asio::awaitable<void> PoolingWatch::run() {
     while (!queue_.empty()) {
         busy_until_ = std::max(busy_until_, boottime_now()) + kBetweenChecks;
         co_await pause_for(left_until(busy_until_ - kBurstOfChecks * kBetweenChecks));
-        co_await identify(std::exchange(queue_, {}));
+        std::ignore = co_await identify(std::exchange(queue_, {}));
     }
     running_ = false;
 }

@@ -346,7 +346,7 @@ Async<void> PgBouncer::end_readmission() {
     // If the logins take longer, the spare pool stays in use until the next RELOAD.
     const bool logged_in = co_await await_first_logins();
     if (logged_in && uses_spare_lookup()) co_return co_await tell("SET auth_dbname = postgres");
-    if (version_.suspends) co_await tell("RESUME");
+    if (version_.suspends) std::ignore = co_await tell("RESUME");
     // It goes on by itself when nobody is at its console any more.
     if (!console_) co_return fail("PgBouncer has stopped responding");
     co_return Status{};
@@ -388,7 +388,7 @@ asio::awaitable<void> PgBouncer::knock_at(std::string database, std::shared_ptr<
     parameters["user"] = "pgherd_nobody";
     parameters["dbname"] = std::move(database);
     ++*pending;
-    co_await sql::Connection::open(std::move(parameters), after(kConsoleAnswer));
+    std::ignore = co_await sql::Connection::open(std::move(parameters), after(kConsoleAnswer));
     --*pending;
 }
 

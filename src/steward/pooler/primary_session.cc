@@ -91,7 +91,7 @@ asio::awaitable<void> PrimarySession::await_end(sql::Connection& session, std::u
         co_await session.wait_for_news();
         if (number != number_) co_return;
         // A server that dies may say so before it ends our session. Clients must not go on for that moment.
-        if (session.ok()) co_await session.ping(after(kLogin));
+        if (session.ok()) std::ignore = co_await session.ping(after(kLogin));
         if (number != number_) co_return;
         if (process_) signalled_();
     }

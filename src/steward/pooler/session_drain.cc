@@ -30,7 +30,7 @@ void SessionDrain::begin() {
 // After a failure the switchover waits for all of `drain`, and end() completes the work.
 asio::awaitable<void> SessionDrain::run() {
     const auto console = co_await pooler_.open_console(after(kConsoleAnswer));
-    if (console) co_await drain(**console);
+    if (console) std::ignore = co_await drain(**console);
 }
 
 Async<void> SessionDrain::end() {

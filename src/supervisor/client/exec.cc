@@ -132,7 +132,7 @@ struct Exec::Session {
             if (!co_await stdio->write_binary(std::string_view(buffer.data(), static_cast<std::size_t>(got))))
                 co_return;
         }
-        if (!over) co_await stdio->write_text(kEnd);
+        if (!over) std::ignore = co_await stdio->write_text(kEnd);
     }
 
     void send_commands(const std::shared_ptr<Session>& self) {

@@ -105,7 +105,7 @@ asio::awaitable<void> read_files(FileWork& files, Random& random, ServerExchange
     std::string end = multipart_part(boundary, {"response", {}, "application/json"}, first);
     end += sync_answer(results).body;
     end += multipart_end(boundary, false);
-    if (co_await exchange.write(end)) co_await exchange.finish();
+    if (co_await exchange.write(end)) std::ignore = co_await exchange.finish();
 }
 
 namespace {

@@ -59,7 +59,7 @@ class LogStream {
             blocked_ = false;
             reader_.when_turn([this] { send({}); });
         }
-        if (finished_) co_await exchange_.finish();
+        if (finished_) std::ignore = co_await exchange_.finish();
     }
 
   private:

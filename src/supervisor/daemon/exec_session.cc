@@ -269,7 +269,7 @@ asio::awaitable<void> ExecSession::pump_output(std::shared_ptr<Stream> from,
         if (code_) changed_.notify();
         if (size < kPieceSize / 4) piece = {};
     }
-    if (wanted) co_await socket->write_text(kEnd);
+    if (wanted) std::ignore = co_await socket->write_text(kEnd);
     --outputs_open_;
     changed_.notify();
 }

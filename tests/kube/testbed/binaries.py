@@ -41,4 +41,4 @@ def _gather(folder, kubernetes):
     """One folder has all of Kubernetes, and etcd too: the tests in C++ look for them there."""
     for program in [*pathlib.Path(kubernetes, "bin").iterdir(), paths.etcd_binary()]:
         os.symlink(program, os.path.join(folder, os.path.basename(program)))
-    subprocess.run(["clang-19", "-static", "-Os", "-s", "-o", os.path.join(folder, "pause"), PAUSE], check=True)
+    subprocess.run(["clang-22", "-static", "-Os", "-s", "-o", os.path.join(folder, "pause"), PAUSE], check=True)

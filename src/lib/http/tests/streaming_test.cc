@@ -80,9 +80,9 @@ TEST_F(StreamingTest, DoesNotReadAheadOfTheHandler) {
 
 TEST_F(StreamingTest, SendsAnAnswerInPiecesAndKeepsTheConnection) {
     serve_exchanges([](ExchangePointer exchange) -> asio::awaitable<void> {
-        co_await exchange->begin({200, {}, "text/plain", {}});
-        for (int i = 0; i < 3; ++i) co_await exchange->write(fmt::format("piece {}\n", i));
-        co_await exchange->finish();
+        std::ignore = co_await exchange->begin({200, {}, "text/plain", {}});
+        for (int i = 0; i < 3; ++i) std::ignore = co_await exchange->write(fmt::format("piece {}\n", i));
+        std::ignore = co_await exchange->finish();
     });
     HttpClient client(loop_);
     for (int i = 0; i < 2; ++i) {
@@ -101,7 +101,7 @@ TEST_F(StreamingTest, WaitsForAClientThatTakesItsAnswerSlowly) {
     std::size_t written = 0;
     serve_exchanges([&](ExchangePointer exchange) -> asio::awaitable<void> {
         exchange->lift_time_limits();
-        co_await exchange->begin({200, {}, "text/plain", {}});
+        std::ignore = co_await exchange->begin({200, {}, "text/plain", {}});
         const std::string piece(100'000, 'x');
         while (co_await exchange->write(piece)) written += piece.size();
     });
@@ -196,7 +196,7 @@ TEST_F(StreamingTest, RefusesEndlessLinesBetweenChunks) {
 TEST_F(StreamingTest, DoesNotWaitForEverForTheRestOfABodyThatIsAnswered) {
     serve_exchanges(
         [](ExchangePointer exchange) -> asio::awaitable<void> {
-            co_await exchange->read();
+            std::ignore = co_await exchange->read();
             co_await exchange->answer({400, "no\n", "text/plain", {}});
         },
         {.request_timeout = std::chrono::milliseconds(300)});
@@ -219,7 +219,8 @@ TEST_F(StreamingTest, GivesAnEarlyAnswerToAClientThatIsStillSending) {
 TEST_F(StreamingTest, SurvivesHandlersThatThrowOrForgetToAnswer) {
     serve_exchanges([](ExchangePointer exchange) -> asio::awaitable<void> {
         if (exchange->request().path == "/throw") throw std::runtime_error("broken");
-        if (exchange->request().path == "/cut") co_await exchange->begin({200, {}, "text/plain", {}});
+        if (exchange->request().path == "/cut")
+            std::ignore = co_await exchange->begin({200, {}, "text/plain", {}});
         co_return;
     });
     HttpClient client(loop_);

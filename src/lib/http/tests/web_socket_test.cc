@@ -34,9 +34,9 @@ class WebSocketTest : public HttpTest {
                 break;
             }
             if (message->text)
-                co_await (*socket)->write_text(message->data);
+                std::ignore = co_await (*socket)->write_text(message->data);
             else
-                co_await (*socket)->write_binary(message->data);
+                std::ignore = co_await (*socket)->write_binary(message->data);
         }
     }
     void run(asio::awaitable<void> work) {
@@ -61,11 +61,11 @@ TEST_F(WebSocketTest, CarriesTextAndBytesBothWays) {
         if (!answer || !answer->socket) co_return;
         auto& socket = *answer->socket;
         const std::string bytes("\0\xff\x01 and more", 12);
-        co_await socket.write_binary(bytes);
+        std::ignore = co_await socket.write_binary(bytes);
         auto message = co_await socket.read();
         EXPECT_TRUE(message && !message->text && message->data == bytes);
         const std::string big(99'999, 'b');
-        co_await socket.write_text(big);
+        std::ignore = co_await socket.write_text(big);
         message = co_await socket.read();
         EXPECT_TRUE(message && message->text && message->data == big);
         co_await socket.close();
@@ -80,7 +80,7 @@ TEST_F(WebSocketTest, EndsAMessageBeyondTheBound) {
     run([](WebSocketTest& test) -> asio::awaitable<void> {
         auto answer = co_await test.open();
         const std::string big(100'001, 'b');
-        co_await answer->socket->write_binary(big);
+        std::ignore = co_await answer->socket->write_binary(big);
         EXPECT_FALSE(co_await answer->socket->read());
     }(*this));
     EXPECT_TRUE(loop_.run_until([&] { return end_.has_value(); }, kLimit));
@@ -134,7 +134,9 @@ TEST_F(WebSocketTest, OutlivesTheHandlerAndEndsWithTheServer) {
         over = true;
     }(*this, ended));
     ASSERT_TRUE(loop_.run_until([&] { return kept != nullptr; }, kLimit));
-    run([](WebSocket& socket) -> asio::awaitable<void> { co_await socket.write_text("hello"); }(*kept));
+    run([](WebSocket& socket) -> asio::awaitable<void> {
+        std::ignore = co_await socket.write_text("hello");
+    }(*kept));
     server_.reset();
     EXPECT_TRUE(loop_.run_until([&] { return ended; }, kLimit));
 }

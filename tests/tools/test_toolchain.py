@@ -1,0 +1,75 @@
+"""tools/toolchain takes the machine's tools where they are new enough, and fetches the others once. micromamba is a stand-in here."""
+import os
+import shutil
+import subprocess
+
+import pytest
+
+from herdtest import paths
+
+pytestmark = pytest.mark.journey
+
+
+@pytest.fixture
+def programs(tmp_path):
+    """A folder for the PATH of an ordinary user, with the shell's usual tools."""
+    folder = tmp_path / "bin"
+    folder.mkdir()
+    for name in ("bash", "cat", "cut", "dirname", "flock", "ln", "mkdir", "rm", "sha256sum", "sort", "touch", "uname"):
+        (folder / name).symlink_to(shutil.which(name))
+    add(folder, "id", "echo 1000")
+    return folder
+
+
+def add(programs, name, script):
+    (programs / name).write_text(f"#!/bin/sh\n{script}\n")
+    (programs / name).chmod(0o755)
+
+
+def add_versions(programs, gcc, cmake):
+    add(programs, "g++", f"echo {gcc}")
+    add(programs, "cmake", f"echo cmake version {cmake}")
+
+
+def add_micromamba(programs, status=0):
+    """Returns the file in which it lists the packages that it is asked for."""
+    asked = programs.parent / "asked"
+    add(programs, "micromamba", f'mkdir -p "$5"; echo "$9" >>{asked}; echo some output; exit {status}')
+    return asked
+
+
+def toolchain(programs, part):
+    return subprocess.run([os.path.join(paths.ROOT, "tools/toolchain"), part], env={"PATH": str(programs), "HOME": str(programs.parent)},
+                          capture_output=True, text=True, check=False)
+
+
+@pytest.mark.parametrize(("gcc", "cmake"), [("16.2.0", "4.4.0"), ("17", "4.10.1")])
+def test_tools_that_are_new_enough_leave_the_path_as_it_is(programs, gcc, cmake):
+    add_versions(programs, gcc, cmake)
+    assert toolchain(programs, "c++").stdout == f"{programs}\n"
+
+
+def test_only_what_is_too_old_is_fetched_and_only_once(programs):
+    add_versions(programs, "16.2.0", "3.25.1")
+    asked = add_micromamba(programs)
+    for _ in range(2):
+        assert toolchain(programs, "c++").stdout == f"{programs.parent}/.cache/pgherd/toolchain/cmake-4.4/front:{programs}\n"
+    assert asked.read_text() == "cmake=4.4\n"
+
+
+def test_a_fetch_that_failed_is_repeated(programs):
+    add_versions(programs, "16.2.0", "3.25.1")
+    add_micromamba(programs, status=1)
+    done = toolchain(programs, "c++")
+    assert (done.returncode, done.stdout) == (1, "")
+    asked = add_micromamba(programs)
+    assert toolchain(programs, "c++").returncode == 0
+    assert asked.read_text() == "cmake=4.4\n" * 2
+
+
+@pytest.mark.parametrize(("part", "missing"), [("c++", "GCC 16"), ("python", "Python 3.15")])
+def test_without_micromamba_the_missing_tool_is_named(programs, part, missing):
+    add_versions(programs, "12", "4.4.0")
+    done = toolchain(programs, part)
+    assert (done.returncode, done.stdout) == (1, "")
+    assert f"{missing} is not on the PATH, nor is micromamba" in done.stderr
