@@ -135,7 +135,7 @@ void Events::order(JsonObject order) {
 }
 
 void Events::add(std::string_view type, Json data, EventRing::Keep keep) {
-    PGHERD_ASSERT(std::ranges::find(kEventTypes, type) != kEventTypes.end(), type);
+    PGHERD_ASSERT(std::ranges::contains(kEventTypes, type), type);
     ring_.add(type, to_text(JsonObject{{"time", time_}, {type, std::move(data)}}), keep);
 }
 

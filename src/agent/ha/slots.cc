@@ -131,7 +131,7 @@ std::vector<std::string> awaited_slots(const ClusterView& cluster, const Dynamic
         if (synchronous ? std::ranges::none_of(cluster.sync.standbys, is_its) : !running) continue;
         heirs.push_back(slot.name);
         const bool close = bytes_between(*slot.restart_lsn, primary.position) <= kNearly ||
-                           std::ranges::find(before, slot.name) != before.end();
+                           std::ranges::contains(before, slot.name);
         if (slot.active && close) streaming.push_back(slot.name);
     }
     return streaming.empty() && synchronous ? heirs : streaming;

@@ -16,10 +16,6 @@ constexpr std::array<std::string_view, 11> kOwnOptions{
     "-m",      "--member",  "-r",    "--role", "--dir", "--config", "--config-file",
     "--store", "--dcs-url", "--dcs", "--scope"};
 
-bool is_one_of(const auto& names, std::string_view word) {
-    return std::ranges::find(names, word) != names.end();
-}
-
 // "channel_binding" is PGCHANNELBINDING.
 std::string variable_for(const std::string& option) {
     std::string name = "PG";
@@ -40,10 +36,10 @@ std::vector<std::string> with_psql_words_apart(const std::vector<std::string>& w
     std::vector<std::string> own, others;
     auto word = words.begin();
     for (; word != words.end() && *word != "--"; ++word) {
-        const bool has_value = is_one_of(kOwnOptions, *word);
+        const bool has_value = std::ranges::contains(kOwnOptions, *word);
         const bool attached =
-            word->starts_with("--") && is_one_of(kOwnOptions, word->substr(0, word->find('=')));
-        (has_value || attached || is_one_of(kOwnFlags, *word) ? own : others).push_back(*word);
+            word->starts_with("--") && std::ranges::contains(kOwnOptions, word->substr(0, word->find('=')));
+        (has_value || attached || std::ranges::contains(kOwnFlags, *word) ? own : others).push_back(*word);
         if (!has_value) continue;
         if (++word == words.end()) return own;  // the parser says that the value is missing
         own.push_back(*word);

@@ -111,10 +111,10 @@ Result<std::vector<const Member*>> choose_members(Context& context, const Cluste
             return fail(ErrorCode::invalid,
                         fmt::format("\"{}\" is not a member of the cluster; members: {}", name,
                                     listed(members_with_role(view, RoleFilter::any))));
-        if (std::ranges::find(eligible, member) == eligible.end())
+        if (!std::ranges::contains(eligible, member))
             return fail(ErrorCode::invalid,
                         fmt::format("\"{}\" does not have role {}", name, to_string(choice.role)));
-        if (std::ranges::find(chosen, member) == chosen.end()) chosen.push_back(member);
+        if (!std::ranges::contains(chosen, member)) chosen.push_back(member);
     }
     return chosen;
 }

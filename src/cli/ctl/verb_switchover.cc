@@ -114,7 +114,7 @@ Status complete(Context& context, const ClusterView& view, SwitchoverOptions& op
         return fail(ErrorCode::invalid, "a failover requires --candidate");
     if (!options.candidate.empty() && options.candidate == leader)
         return fail(fmt::format("\"{}\" is already the leader", leader));
-    if (!options.candidate.empty() && std::ranges::find(eligible, options.candidate) == eligible.end())
+    if (!options.candidate.empty() && !std::ranges::contains(eligible, options.candidate))
         return fail(fmt::format("\"{}\" {}; candidates: {}", options.candidate,
                                 why_no_candidate(view.member(MemberName(options.candidate))),
                                 join(eligible, ", ")));

@@ -14,7 +14,7 @@ namespace {
 const Note* decided(const std::vector<Note>& notes, std::initializer_list<std::string_view> rules) {
     const auto found = std::ranges::find_if(notes, [&](const Note& note) {
         const std::string rule = text_in(note.fields, "rule");
-        return note.what == kDecision && std::ranges::find(rules, rule) != rules.end();
+        return note.what == kDecision && std::ranges::contains(rules, rule);
     });
     return found == notes.end() ? nullptr : &*found;
 }

@@ -117,8 +117,7 @@ void Api::leave(const std::string& server) {
 }
 
 bool Api::temporary(int status) const {
-    return status == 500 || status == 503 || status == 504 ||
-           std::ranges::find(retriable_, status) != retriable_.end();
+    return status == 500 || status == 503 || status == 504 || std::ranges::contains(retriable_, status);
 }
 
 Error Api::refusal(const Request& request, const HttpClientResponse& response) const {

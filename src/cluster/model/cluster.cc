@@ -16,7 +16,7 @@ std::string_view role_of(const ClusterView& view, const DynamicConfig& config, c
 }  // namespace
 
 bool SyncRecord::contains(const MemberName& name) const {
-    return std::ranges::find(standbys, name) != standbys.end();
+    return std::ranges::contains(standbys, name);
 }
 
 const Member* ClusterView::member(const MemberName& name) const {

@@ -107,7 +107,7 @@ ReplicaMethod read_method(const Section& section, std::string name) {
                                                   "recovery_conf"};
     for (const auto& [key, value] : section.object()) {
         const std::string option(key);
-        if (std::ranges::find(own, option) != own.end() || value.is_null()) continue;
+        if (std::ranges::contains(own, option) || value.is_null()) continue;
         section.read(option, method.options[option]);
         // Commands know the words of Patroni, which is written in Python.
         if (value.is_bool()) method.options[option] = value.get_bool() ? "True" : "False";

@@ -31,8 +31,7 @@ void add_endpoint(const Section& etcd, std::string_view key, std::string_view te
     auto endpoint = parse_endpoint(rest, port);
     if (!endpoint)
         return etcd.mistake(key, fmt::format("expected host:port, but {}", endpoint.error().message));
-    if (std::ranges::find(store.endpoints, *endpoint) == store.endpoints.end())
-        store.endpoints.push_back(*endpoint);
+    if (!std::ranges::contains(store.endpoints, *endpoint)) store.endpoints.push_back(*endpoint);
 }
 
 void read_etcd(const Section& etcd, StoreConfig& store) {

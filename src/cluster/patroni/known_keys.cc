@@ -33,7 +33,7 @@ void accept_name(KnownSection& section, std::string_view name) {
 }  // namespace
 
 bool KnownSection::has(std::string_view key) const {
-    return std::ranges::find(names, key) != names.end();
+    return std::ranges::contains(names, key);
 }
 
 std::string KnownSection::path_of(std::string_view key) const {
@@ -120,7 +120,7 @@ bool is_inherited_postgres_key(std::string_view key) {
         {"connect_address", "proxy_address", "listen", "config_dir", "data_dir", "wal_dir", "pgpass",
          "authentication", "parameters", "pg_hba", "pg_ident", "recovery_conf", "use_pg_rewind", "use_slots",
          "memory_percent"});
-    return std::ranges::find(kApart, key) == kApart.end();
+    return !std::ranges::contains(kApart, key);
 }
 
 }  // namespace pgherd

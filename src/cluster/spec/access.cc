@@ -73,8 +73,7 @@ Restrictions restrictions(const JsonObject& config, const std::vector<std::strin
     const Section users(everybody, "", ignored);
     for (const auto& [name, json] : users.object()) {
         const Section user = users.section(std::string_view(name));
-        if (!user.has("from") || !has_plain_name(name) || std::ranges::find(except, name) != except.end())
-            continue;
+        if (!user.has("from") || !has_plain_name(name) || std::ranges::contains(except, name)) continue;
         std::vector<std::string> places;
         user.read("from", places);
         std::vector<std::string>& understood = all[name];
@@ -96,7 +95,7 @@ std::vector<std::string> access_lines(const JsonObject& config, const std::vecto
     const Section users = Section(config, "", ignored).section("pgherd").section("users");
     for (const auto& [name, json] : users.object()) {
         const Section user = users.section(std::string_view(name));
-        if (!has_plain_name(name) || std::ranges::find(except, name) != except.end()) continue;
+        if (!has_plain_name(name) || std::ranges::contains(except, name)) continue;
         if (!user.has("from") && is_pgbouncer_charm(user))
             lines.push_back(
                 fmt::format("host all {} all md5", quote_identifier(pgbouncer_charm::lookup_user(name))));

@@ -43,8 +43,7 @@ std::string pooler_setting_mistake(std::string_view name, std::string_view value
     const auto in_names = [](char c) { return (c >= 'a' && c <= 'z') || is_digit(c) || c == '_'; };
     if (name.empty() || !std::ranges::all_of(name, in_names))
         return "expected the name of a PgBouncer setting, which consists of lowercase letters, digits and _";
-    if (std::ranges::find(kSetByTheSteward, name) != kSetByTheSteward.end())
-        return "pgherd manages this setting itself; remove it";
+    if (std::ranges::contains(kSetByTheSteward, name)) return "pgherd manages this setting itself; remove it";
     if (std::ranges::any_of(value, [](unsigned char c) { return c < ' ' && c != '\t'; }))
         return "expected one line without control characters";
     return "";
@@ -54,8 +53,7 @@ void check_pooler_settings(const PoolerWish& pooler, const Section& settings) {
     static const std::vector<std::string> words = split(kPgbouncerSettings, ' ');
     static const std::vector<std::string_view> known(words.begin(), words.end());
     for (const auto& [name, value] : pooler.settings) {
-        const std::string_view meant =
-            std::ranges::find(known, name) == known.end() ? nearest_word(name, known) : "";
+        const std::string_view meant = !std::ranges::contains(known, name) ? nearest_word(name, known) : "";
         if (!meant.empty())
             settings.mistake(name, fmt::format("PgBouncer has no such setting; did you mean \"{}\"?", meant));
         else if (const std::string mistake = pooler_setting_mistake(name, value); !mistake.empty())

@@ -170,7 +170,7 @@ class Reader {
     void refuse_others() const {
         bool listed = false;
         for (const auto& [key, value] : section_.object()) {
-            if (std::ranges::find(known_, std::string_view(key)) != known_.end()) continue;
+            if (std::ranges::contains(known_, std::string_view(key))) continue;
             if (written_ && section_.path_of(key).starts_with("x-"))
                 continue;  // at the top, it holds anchors
             std::string hint;
@@ -220,7 +220,7 @@ void check_users(const Care& care, const Section& section) {
                     name + ".from",
                     fmt::format("\"{}\" is not a network (10.0.0.0/8), address or host name", place));
         for (const std::string& right : user.rights)
-            if (std::ranges::find(kRights, std::string_view(right)) == kRights.end())
+            if (!std::ranges::contains(kRights, std::string_view(right)))
                 section.mistake(name + ".rights",
                                 fmt::format("\"{}\" is not one of {}", right, fmt::join(kRights, ", ")));
         if (!user.password.empty() && !user.password.starts_with("SCRAM-SHA-256$"))

@@ -85,7 +85,7 @@ std::optional<std::string> Layout::other_cluster(const std::map<std::string, std
 
 std::string Layout::object_of(std::string_view key) const {
     if (key == "leader" || key == "status" || key == "failsafe") return leader_object_;
-    if (std::ranges::find(kConfigKeys, key) != std::end(kConfigKeys)) return config_object();
+    if (std::ranges::contains(kConfigKeys, key)) return config_object();
     if (simple(key)) return fmt::format("{}-{}", scope_, key);
     return fmt::format("{}-r-{}-{:016x}", scope_, slug(key), hash_of(key));
 }
@@ -96,8 +96,7 @@ Field Layout::field_of(std::string_view key) const {
     if (key == "status") return {name, Form::status, {}};
     if (key == "failover") return {name, Form::failover, {}};
     if (key == "sync") return {name, Form::sync, {}};
-    if (key == "failsafe" || std::ranges::find(kConfigKeys, key) != std::end(kConfigKeys))
-        return {name, Form::plain, name};
+    if (key == "failsafe" || std::ranges::contains(kConfigKeys, key)) return {name, Form::plain, name};
     return {name, Form::plain, "value"};
 }
 

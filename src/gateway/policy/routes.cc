@@ -18,7 +18,7 @@ Server server_of(const api::ClusterMember& member) {
 }
 
 bool has_member(const std::vector<Server>& servers, const std::string& member) {
-    return std::ranges::find(servers, member, &Server::member) != servers.end();
+    return std::ranges::contains(servers, member, &Server::member);
 }
 
 }  // namespace

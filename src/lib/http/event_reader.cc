@@ -35,7 +35,7 @@ ServerEvent parse_server_event(std::string_view lines) {
 void EventReader::follow(std::vector<std::string> urls, HttpHeaders headers) {
     urls_ = std::move(urls);
     headers_ = std::move(headers);
-    if (urls_.empty() || (std::ranges::find(urls_, url_) != urls_.end() && (stream_ || timer_))) return;
+    if (urls_.empty() || (std::ranges::contains(urls_, url_) && (stream_ || timer_))) return;
     failures_ = 0;
     url_ = urls_.front();
     connect();

@@ -67,7 +67,7 @@ void Mistakes::add(std::string_view path, std::string_view what) {
     const std::string key = path.empty() ? "" : fmt::format("key \"{}\": ", path);
     std::string text = place + visible(shortened(key + std::string(what)));
     // Who looks twice finds the same.
-    if (std::ranges::find(mistakes_, text, &Mistake::text) == mistakes_.end())
+    if (!std::ranges::contains(mistakes_, text, &Mistake::text))
         mistakes_.push_back(
             {place, std::move(text), std::string(path), visible(shortened(std::string(what)))});
 }

@@ -175,9 +175,9 @@ Json plain_scalar(std::string_view text) {
                                                          "TRUE", "on",  "On",  "ON"};
     static constexpr std::array<std::string_view, 9> no{"no",    "No",  "NO",  "false", "False",
                                                         "FALSE", "off", "Off", "OFF"};
-    if (std::ranges::find(nulls, text) != nulls.end()) return nullptr;
-    if (std::ranges::find(yes, text) != yes.end()) return true;
-    if (std::ranges::find(no, text) != no.end()) return false;
+    if (std::ranges::contains(nulls, text)) return nullptr;
+    if (std::ranges::contains(yes, text)) return true;
+    if (std::ranges::contains(no, text)) return false;
     if (is_decimal(text)) {
         if (auto number = parse_int(text)) return *number;
     } else if (is_float(text)) {

@@ -35,7 +35,7 @@ Members find_members(const ProcessTree& tree) {
     // When the leader is reaped, its number may belong to an unrelated process, whose group and session must
     // be left alone.
     const bool numbers_count =
-        !tree.leader_reaped || std::ranges::find(all, tree.leader, &ProcessInfo::pid) == all.end();
+        !tree.leader_reaped || !std::ranges::contains(all, tree.leader, &ProcessInfo::pid);
     for (bool grown = true; grown;) {
         grown = false;
         for (const ProcessInfo& one : all) {

@@ -89,7 +89,7 @@ std::vector<std::string> names_of(const X509* certificate) {
         if (name->type == GEN_DNS)
             text.assign(reinterpret_cast<const char*>(ASN1_STRING_get0_data(name->d.dNSName)),
                         static_cast<std::size_t>(ASN1_STRING_length(name->d.dNSName)));
-        if (!text.empty() && std::ranges::find(names, text) == names.end()) names.push_back(text);
+        if (!text.empty() && !std::ranges::contains(names, text)) names.push_back(text);
     }
     return names;
 }

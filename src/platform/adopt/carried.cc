@@ -50,7 +50,7 @@ std::string carried_settings(const postgres::ConfFiles& conf, const std::string&
     std::string text =
         fmt::format("# The settings that `pgherd ctl adopt` has found in {} and its includes.\n", from);
     for (const auto& [name, setting] : conf.settings)
-        if (std::ranges::find(kOfOnePlace, name) == kOfOnePlace.end())
+        if (!std::ranges::contains(kOfOnePlace, name))
             text += fmt::format("{} = {}\n", name, conf_value(setting.value));
     return text;
 }

@@ -24,7 +24,7 @@ constexpr std::array<Role, 6> kRoles{{{"admin", "pg_read_all_data pg_write_all_d
 
 void add(std::string_view words, std::vector<std::string>& list) {
     for (std::string& word : split(words, ' '))
-        if (!word.empty() && std::ranges::find(list, word) == list.end()) list.push_back(std::move(word));
+        if (!word.empty() && !std::ranges::contains(list, word)) list.push_back(std::move(word));
 }
 
 }  // namespace
@@ -38,7 +38,7 @@ Result<Powers> powers_of(std::string_view asked) {
         if (role != kRoles.end()) {
             add(role->roles, powers.roles);
             add(role->rights, powers.rights);
-        } else if (std::ranges::find(kRights, std::string_view(word)) != kRights.end()) {
+        } else if (std::ranges::contains(kRights, std::string_view(word))) {
             add(word, powers.rights);
         } else if (word.starts_with("pg_")) {  // one of PostgreSQL's own; the steward says if there is none
             add(word, powers.roles);

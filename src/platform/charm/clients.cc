@@ -79,7 +79,7 @@ std::string uri(const std::string& user, const std::string& password, const Host
 bool is_database_name(std::string_view name) {
     constexpr std::array<std::string_view, 5> kTaken{"postgres", "template0", "template1", "databases",
                                                      pgbouncer_charm::kDatabase};
-    return !name.empty() && name.size() <= 63 && std::ranges::find(kTaken, name) == kTaken.end() &&
+    return !name.empty() && name.size() <= 63 && !std::ranges::contains(kTaken, name) &&
            std::ranges::all_of(name, is_plain);
 }
 

@@ -60,7 +60,7 @@ bool is_allowed(const Option& option, const std::string& value) {
     const auto dots = option.allowed.find("..");
     if (dots == std::string_view::npos) {
         const auto words = split(option.allowed, '|');
-        return std::ranges::find(words, value) != words.end();
+        return std::ranges::contains(words, value);
     }
     const auto number = [](std::string_view text) { return std::strtod(std::string(text).c_str(), nullptr); };
     return number(value) >= number(option.allowed.substr(0, dots)) &&

@@ -20,7 +20,7 @@ Result<Bag> chosen_passwords(const Bag& content, Changes& changes) {
         return invalid("cannot read the secret; grant access to it with `juju grant-secret`");
     Bag passwords;
     for (const auto& [user, password] : content) {
-        if (std::ranges::find(kSystemUsers, std::string_view(user)) == kSystemUsers.end())
+        if (!std::ranges::contains(kSystemUsers, std::string_view(user)))
             changes.notes.push_back(
                 fmt::format("{}: skipping \"{}\", which is not a system user", kSystemUsersOption, user));
         else if (is_usable_password(password))

@@ -107,7 +107,7 @@ Result<charm::Facts> HookWorld::gather() {
     facts.model_uuid = variable("JUJU_MODEL_UUID");
     facts.address = own_address();
     PGHERD_TRY(facts.seed, random_password());
-    facts.look_closely = std::ranges::find(kCloseLooks, variable("JUJU_HOOK_NAME")) != kCloseLooks.end();
+    facts.look_closely = std::ranges::contains(kCloseLooks, variable("JUJU_HOOK_NAME"));
     facts.secret_changed = variable("JUJU_HOOK_NAME") == "secret-changed";
     std::error_code unknown;  // what cannot be seen may be there
     facts.has_data = std::filesystem::exists(kDataDirectory, unknown) || unknown;

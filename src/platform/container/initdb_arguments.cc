@@ -43,7 +43,7 @@ std::unexpected<Error> no_use(std::string_view word) {
 
 Result<std::string> long_option(std::string word, Words& rest) {
     const std::string name = word.substr(2, word.find('=') - 2);
-    if (name.empty() || std::ranges::find(kOwn, name) != kOwn.end()) return no_use(word);
+    if (name.empty() || std::ranges::contains(kOwn, name)) return no_use(word);
     if (word.find('=') == std::string::npos && rest.at_value()) word += "=" + rest.take();
     return word;
 }

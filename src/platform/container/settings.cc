@@ -113,7 +113,7 @@ Status read_wal_directory(const Reader& variables, MemberSpec& member) {
 Status read_client_authentication(const Reader& variables, ClusterSpec& cluster) {
     cluster.client_authentication = variables.get("POSTGRES_HOST_AUTH_METHOD");
     constexpr std::array<std::string_view, 4> kMethods{"", "scram-sha-256", "md5", "trust"};
-    if (std::ranges::find(kMethods, cluster.client_authentication) != kMethods.end()) return {};
+    if (std::ranges::contains(kMethods, cluster.client_authentication)) return {};
     return fail(
         ErrorCode::invalid,
         fmt::format("POSTGRES_HOST_AUTH_METHOD: expected scram-sha-256, md5 or trust, got \"{}\"; for "

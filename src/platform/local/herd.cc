@@ -283,8 +283,8 @@ std::map<std::string, std::string> Herd::troubles() const {
 bool Herd::hopeless() const {
     return std::ranges::any_of(members_run_->services().all(), [this](const auto& service) {
         const auto& members = plan_.description.members;
-        const bool member = std::ranges::find(members, service.first, &LocalMember::name) != members.end();
-        const bool stays = std::ranges::find(plan_.leaving, service.first) == plan_.leaving.end();
+        const bool member = std::ranges::contains(members, service.first, &LocalMember::name);
+        const bool stays = !std::ranges::contains(plan_.leaving, service.first);
         return member && stays && service.second.current == "backoff" &&
                service.second.machine.starts() >= kHopeless;
     });

@@ -14,7 +14,7 @@ namespace pgherd::local {
 namespace {
 
 bool leaves(const Leaving& leaving, const MemberName& name) {
-    return std::ranges::find(leaving, name.text()) != leaving.end();
+    return std::ranges::contains(leaving, name.text());
 }
 
 // With quorum commit, a commit may be on the leader and on leaving voters alone. The remaining voters may

@@ -30,7 +30,7 @@ constexpr std::array<std::string_view, 8> kServerSideTls{
 
 template <class List>
 bool lists(const List& list, std::string_view name) {
-    return std::ranges::find(list, name) != list.end();
+    return std::ranges::contains(list, name);
 }
 
 using Selection = std::function<bool(const std::string& name)>;

@@ -68,11 +68,6 @@ bool controlled(std::string_view name) {
     return std::ranges::any_of(kControlled, [&](const Controlled& one) { return one.name == name; });
 }
 
-template <class List>
-bool contains(const List& list, std::string_view name) {
-    return std::ranges::find(list, name) != std::end(list);
-}
-
 // PostgreSQL 19 needs twice the value for as many locks, and has doubled its default.
 std::string initial_value(const Controlled& rule, int major) {
     return std::string(rule.name == "max_locks_per_transaction" && major >= 19 ? "128" : rule.initial);
@@ -151,7 +146,7 @@ void add_slot_parameters(const RenderInput& input, Parameters& parameters) {
 }  // namespace
 
 bool belongs_to_pgherd(std::string_view parameter) {
-    return contains(kOwned, parameter) || contains(kRecovery, parameter);
+    return std::ranges::contains(kOwned, parameter) || std::ranges::contains(kRecovery, parameter);
 }
 
 UserSettings user_settings(const PostgresConfig& local, const DynamicConfig& dynamic) {
@@ -451,8 +446,8 @@ std::string purge_auto_conf(std::string_view text) {
     std::string kept;
     for (const auto& line : split(text, '\n')) {
         const std::string name = parse_conf_line(line).value_or(ConfLine{}).name;
-        const bool decided = contains(kRecovery, name) || contains(kOwned, name) || controlled(name) ||
-                             name == "hba_file" || name == "ident_file";
+        const bool decided = std::ranges::contains(kRecovery, name) || std::ranges::contains(kOwned, name) ||
+                             controlled(name) || name == "hba_file" || name == "ident_file";
         if (!decided) kept += line + "\n";
     }
     // The file ends with a line end, after which split() finds one more, empty line.

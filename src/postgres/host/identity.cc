@@ -30,7 +30,7 @@ bool has_right(const Identity& identity, const std::string& directory, mode_t ri
     struct stat info{};
     if (::stat(directory.c_str(), &info) != 0 || !S_ISDIR(info.st_mode)) return false;
     if (info.st_uid == identity.uid) return (info.st_mode & right << 6) != 0;
-    const bool member = std::ranges::find(identity.groups, info.st_gid) != identity.groups.end();
+    const bool member = std::ranges::contains(identity.groups, info.st_gid);
     return (info.st_mode & (member ? right << 3 : right)) != 0;
 }
 

@@ -19,7 +19,7 @@ constexpr Duration kAllArchivedFiles = std::chrono::seconds(5);
 constexpr Duration kUnhurriedArchiving = std::chrono::seconds(10);
 
 bool is_among(pid_t pid, const std::vector<pid_t>& all) {
-    return std::ranges::find(all, pid) != all.end();
+    return std::ranges::contains(all, pid);
 }
 
 std::vector<pid_t> of_kind(const std::vector<ServerProcess>& processes, ProcessKind kind) {

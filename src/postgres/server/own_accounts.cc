@@ -229,7 +229,7 @@ Async<void> OwnAccounts::settle(Connection& session, std::vector<Finding> findin
             join(steps, "; ")));
     }
     for (const std::string& sentence : open)
-        if (std::ranges::find(open_, sentence) == open_.end()) log_.warning("account-changed", sentence);
+        if (!std::ranges::contains(open_, sentence)) log_.warning("account-changed", sentence);
     open_ = std::move(open);
     co_return Status{};
 }

@@ -171,7 +171,7 @@ Result<std::vector<WalCopy>> missing_wal_files(const std::string& data_dir) {
     PGHERD_TRY(const WalDirectory wal, read_wal_directory(data_dir));
     std::vector<WalCopy> copies;
     const auto will_be_there = [&](const std::string& file) {
-        return wal.has(file) || std::ranges::find(copies, file, &WalCopy::to) != copies.end();
+        return wal.has(file) || std::ranges::contains(copies, file, &WalCopy::to);
     };
     for (const std::string& file : wal.names) {
         const std::string name = file.substr(0, kNameLength);

@@ -84,7 +84,7 @@ asio::awaitable<void> CatchUp::run(std::function<void()> changed) {
 Async<bool> CatchUp::visit_all(const std::function<void()>& changed) {
     PGHERD_CO_TRY(const auto list, co_await list_open_databases(tools_));
     std::erase_if(databases_, [&](const auto& entry) {
-        return std::ranges::find(list, entry.first, &ListedDatabase::oid) == list.end();
+        return !std::ranges::contains(list, entry.first, &ListedDatabase::oid);
     });
     bool complete = true;
     for (const ListedDatabase& listed : list) {

@@ -46,7 +46,7 @@ asio::awaitable<int> DatabaseWatch::visit_all() {
     if (!list) co_return 0;
     rows_written_ = rows_written;
     std::erase_if(databases_, [&](const auto& entry) {
-        return std::ranges::find(*list, entry.first, &ListedDatabase::oid) == list->end();
+        return !std::ranges::contains(*list, entry.first, &ListedDatabase::oid);
     });
     int visits = 0;
     for (const ListedDatabase& listed : *list) {

@@ -45,7 +45,7 @@ void take_config(Situation& situation, const JsonObject& config) {
 // Whoever asks repeats an order that seems to have been lost.
 void take_order(Situation& situation, const api::Order& order) {
     constexpr std::size_t kKept = 16;
-    if (std::ranges::find(situation.orders, order) != situation.orders.end()) return;
+    if (std::ranges::contains(situation.orders, order)) return;
     if (situation.orders.size() == kKept) situation.orders.erase(situation.orders.begin());
     situation.orders.push_back(order);
 }

@@ -173,7 +173,7 @@ constexpr Collector kTablesCollector{
     .optional = true};
 
 bool is_among(const std::vector<std::string>& words, const std::string& word) {
-    return std::ranges::find(words, word) != words.end();
+    return std::ranges::contains(words, word);
 }
 
 Exposition::Labels row_labels(const std::vector<std::string>& names, const Rows& part, std::size_t row) {

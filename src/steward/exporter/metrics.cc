@@ -100,7 +100,7 @@ void add_columns(Exposition& out, const Answers& answers) {
         const auto found = answers.find(source.question);
         if (found == answers.end()) continue;
         const Table& table = found->second;
-        if (std::ranges::find(table.columns, source.from) == table.columns.end()) continue;
+        if (!std::ranges::contains(table.columns, source.from)) continue;
         out.family(source.metric);
         for (std::size_t row = 0; row < table.rows.size(); ++row) add_row(out, source, table, row);
     }

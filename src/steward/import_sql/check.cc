@@ -61,7 +61,7 @@ class Checker {
     Async<void> run(std::string named_database, const std::vector<Database>& held) {
         const std::vector<std::string>& chosen = record_.chosen;
         const std::string first = !named_database.empty() ? named_database
-                                  : chosen.empty()        ? "postgres"
+                                  : chosen.empty() ? "postgres"
                                                    : chosen.front().substr(0, chosen.front().rfind('='));
         PGHERD_CO_TRY(source_, co_await transfer_.source(first));
         PGHERD_CO_TRY(cluster_, co_await transfer_.cluster());

@@ -274,7 +274,7 @@ class ServerPlanner {
     void settle_rights(const std::string& name, const UserWish& wish) {
         for (const std::string_view right : kRights) {
             const std::string holders = holders_of(right);
-            const bool wished = std::ranges::find(wish.rights, right) != wish.rights.end();
+            const bool wished = std::ranges::contains(wish.rights, right);
             if (wished == role_or_nothing(name).given.contains(holders)) continue;
             if (wished) make_role(holders);
             add(fmt::format("{} \"{}\" the attribute \"{}\"", wished ? "grant" : "revoke from", name, right),

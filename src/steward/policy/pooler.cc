@@ -65,7 +65,7 @@ std::vector<Endpoint> places_for_readers(const std::vector<Reader>& standbys, co
                                          const std::optional<Endpoint>& primary, bool only_one) {
     std::vector<const Reader*> fit;
     for (const Reader& standby : standbys) {
-        const bool has_readers = std::ranges::find(before, standby.address) != before.end();
+        const bool has_readers = std::ranges::contains(before, standby.address);
         if (standby.streams && !standby.excluded && standby.lag &&
             *standby.lag <= (has_readers ? max_lag : max_lag / 2))
             fit.push_back(&standby);

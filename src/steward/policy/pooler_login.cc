@@ -29,7 +29,7 @@ std::string pooler_roles_query(const std::string& group) {
 std::string next_pooler_login(const std::string& group, const std::vector<PoolerRole>& there) {
     for (int number = 1;; ++number) {
         std::string name = fmt::format("{}_{}", group, number);
-        if (std::ranges::find(there, name, &PoolerRole::name) == there.end()) return name;
+        if (!std::ranges::contains(there, name, &PoolerRole::name)) return name;
     }
 }
 
@@ -42,7 +42,7 @@ std::vector<std::string> pooler_role_statements(const PoolerLoginWish& wish,
         statements.push_back(fmt::format("CREATE ROLE {} NOLOGIN {}", group, kNoRights));
     else if (all->can_log_in)
         statements.push_back(fmt::format("ALTER ROLE {} NOLOGIN PASSWORD NULL", group));
-    if (std::ranges::find(there, wish.login, &PoolerRole::name) == there.end())
+    if (!std::ranges::contains(there, wish.login, &PoolerRole::name))
         statements.push_back(fmt::format("CREATE ROLE {} LOGIN {} PASSWORD '{}' IN ROLE {}",
                                          quote_identifier(wish.login), kNoRights, wish.verifier, group));
     for (const PoolerRole& role : there) {

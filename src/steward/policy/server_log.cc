@@ -51,7 +51,7 @@ constexpr std::array<std::string_view, 13> kSeverities{"LOG",    "ERROR",  "FATA
 constexpr std::string_view kSuccess = "00000";  // the code of events that are no error
 
 bool is_severity(std::string_view word) {
-    return std::ranges::find(kSeverities, word) != kSeverities.end();
+    return std::ranges::contains(kSeverities, word);
 }
 const Continuation* continuation(std::string_view word) {
     const auto* found = std::ranges::find(kContinuations, word, &Continuation::word);

@@ -24,8 +24,7 @@ sql::ConnectionParameters proxy_login_options(const Settings& settings, const Si
                                               const std::vector<Endpoint>& servers) {
     const bool all_offer_tls = std::ranges::none_of(now.members, [&](const auto& entry) {
         const api::ClusterMember& member = entry.second;
-        return member.tls == false &&
-               std::ranges::find(servers, Endpoint{member.host, member.port}) != servers.end();
+        return member.tls == false && std::ranges::contains(servers, Endpoint{member.host, member.port});
     });
     if (!all_offer_tls) return {{"sslmode", "prefer"}};
     return settings.agent.postgres.replication.options;

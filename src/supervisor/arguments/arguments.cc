@@ -51,7 +51,7 @@ class Reader {
     static Status check(const OptionSpec& option, const std::string& value) {
         if (option.choices.empty()) return {};
         const std::vector<std::string> choices = split(option.choices, '|');
-        if (std::ranges::find(choices, value) != choices.end()) return {};
+        if (std::ranges::contains(choices, value)) return {};
         std::vector<std::string> first(choices.begin(), choices.end() - 1);
         return fail(ErrorCode::invalid,
                     fmt::format("Invalid value `{}' for option `{}'. Allowed values are: {} or {}", value,

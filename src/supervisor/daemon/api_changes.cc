@@ -25,8 +25,7 @@ HttpResponse list_changes(TaskRunner& tasks, ApiRequest& request) {
     boost::json::array result;
     for (const auto& [id, change] : tasks.changes().changes()) {
         if (select == "ready" ? !change.ready : (select != "all" && change.ready)) continue;
-        if (!service.empty() && std::ranges::find(change.subjects, service) == change.subjects.end())
-            continue;
+        if (!service.empty() && !std::ranges::contains(change.subjects, service)) continue;
         result.push_back(change_json(tasks.changes(), change));
     }
     return sync_answer(result);

@@ -39,7 +39,7 @@ HttpResponse list_checks(Checks& checks, ApiRequest& request) {
     boost::json::array result;
     for (const auto& [name, entry] : checks.all()) {
         if (!level.empty() && entry.machine.config().level != level) continue;
-        if (!names.empty() && std::ranges::find(names, name) == names.end()) continue;
+        if (!names.empty() && !std::ranges::contains(names, name)) continue;
         result.push_back(describe(name, entry));
     }
     return sync_answer(result);

@@ -66,8 +66,7 @@ GiveUp list_notices(TaskRunner& tasks, ApiRequest& request, Respond respond) {
                GiveUp();
     // A type that does not exist matches no notice, so there is nothing to wait for.
     if (!filter->types.empty()) {
-        std::erase_if(filter->types,
-                      [](const auto& type) { return std::ranges::find(kTypes, type) == kTypes.end(); });
+        std::erase_if(filter->types, [](const auto& type) { return !std::ranges::contains(kTypes, type); });
         if (filter->types.empty()) return respond(sync_answer(boost::json::array())), GiveUp();
     }
     Duration limit{};

@@ -38,7 +38,7 @@ void append_service(std::string& text, const Services& services, const std::stri
 std::string listed(const Plan& plan, const Services& services, const std::vector<std::string>& names) {
     std::string text = "[";
     for (const auto& [name, service] : plan.services)
-        if (names.empty() || std::ranges::find(names, name) != names.end())
+        if (names.empty() || std::ranges::contains(names, name))
             append_service(text, services, name, service);
     return text += ']';
 }

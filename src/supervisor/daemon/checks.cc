@@ -225,7 +225,7 @@ bool Checks::healthy(std::string_view level, const std::vector<std::string>& nam
     return std::ranges::none_of(entries_, [&](const auto& named) {
         const CheckMachine& machine = named.second.machine;
         if (machine.status() != CheckStatus::down || !in_level(machine.config(), level)) return false;
-        return names.empty() || std::ranges::find(names, named.first) != names.end();
+        return names.empty() || std::ranges::contains(names, named.first);
     });
 }
 

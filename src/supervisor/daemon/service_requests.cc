@@ -41,8 +41,7 @@ void add_tasks(NewChange& change, std::string_view kind, const Order& order,
                      .waits_for = after};
         for (const std::size_t position : entry.waits_for) task.waits_for.push_back(first + position);
         change.tasks.push_back(std::move(task));
-        if (std::ranges::find(change.subjects, entry.name) == change.subjects.end())
-            change.subjects.push_back(entry.name);
+        if (!std::ranges::contains(change.subjects, entry.name)) change.subjects.push_back(entry.name);
     }
 }
 

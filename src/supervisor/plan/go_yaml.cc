@@ -118,8 +118,8 @@ std::string_view digits_at(std::string_view text, std::size_t at) {
 }  // namespace
 
 bool means_something_else(std::string_view text) {
-    return text.empty() || std::ranges::find(kSpecialWords, text) != kSpecialWords.end() ||
-           looks_like_number(text) || looks_like_base_60(text) || looks_like_date(text);
+    return text.empty() || std::ranges::contains(kSpecialWords, text) || looks_like_number(text) ||
+           looks_like_base_60(text) || looks_like_date(text);
 }
 
 std::string yaml_scalar(std::string_view text) {

@@ -96,7 +96,7 @@ Status LayerStack::load(std::vector<Layer> layers) {
 
 Status LayerStack::append(Layer layer, bool inner) {
     PGHERD_CHECK(check_label(layer));
-    if (std::ranges::find(layers_, layer.label, &Layer::label) != layers_.end())
+    if (std::ranges::contains(layers_, layer.label, &Layer::label))
         return invalid(fmt::format("layer {} already exists", in_quotes(layer.label)));
     std::vector<Layer> layers = layers_;
     PGHERD_CHECK(insert(layers, std::move(layer), inner));

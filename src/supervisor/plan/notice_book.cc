@@ -14,7 +14,7 @@ constexpr std::size_t kMaxKey = 256;
 constexpr std::size_t kMaxData = 4096;
 
 bool contains(const std::vector<std::string>& list, std::string_view item) {
-    return list.empty() || std::ranges::find(list, item) != list.end();
+    return list.empty() || std::ranges::contains(list, item);
 }
 
 bool lower_or_digit(char c) {

@@ -35,7 +35,7 @@ void merge(UserGroup& target, const UserGroup& over) {
 // A name that is there already is not added again, so that adding the same layer twice changes nothing.
 void append_new(std::vector<std::string>& target, const std::vector<std::string>& more) {
     for (const std::string& name : more)
-        if (std::ranges::find(target, name) == target.end()) target.push_back(name);
+        if (!std::ranges::contains(target, name)) target.push_back(name);
 }
 // The last matching entry of this list decides, so a repeated name moves to the end.
 void append_last(std::vector<std::string>& target, const std::vector<std::string>& more) {
@@ -141,7 +141,7 @@ Status check_service_name(const std::string& name) {
 }
 
 Status one_of(const std::string& value, std::initializer_list<std::string_view> choices, const auto& text) {
-    if (value.empty() || std::ranges::find(choices, value) != choices.end()) return {};
+    if (value.empty() || std::ranges::contains(choices, value)) return {};
     return invalid(text());
 }
 

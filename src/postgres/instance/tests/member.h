@@ -224,7 +224,7 @@ class Member {
             if (content("/proc/" + std::to_string(pid) + "/cmdline").contains(title)) found.push_back(pid);
         return found;
     }
-    bool seen(PostgresEvent event) const { return std::ranges::find(events_, event) != events_.end(); }
+    bool seen(PostgresEvent event) const { return std::ranges::contains(events_, event); }
 
     LocalPostgres& postgres() { return *postgres_; }
     EventLoop& loop() { return loop_; }
