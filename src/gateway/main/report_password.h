@@ -8,6 +8,7 @@
 
 #include "gateway/main/settings.h"
 #include "lib/eventloop/async.h"
+#include "lib/eventloop/loop.h"
 
 namespace pgherd::gateway {
 

@@ -8,6 +8,7 @@
 // is taken says so.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "lib/base/result.h"
