@@ -20,7 +20,7 @@ boost::asio::awaitable<void> handle(std::shared_ptr<ServerExchange> exchange) {
         }
         if (!co_await exchange->begin({})) co_return;
         if (!co_await exchange->write(std::to_string(size))) co_return;
-        co_await exchange->finish();
+        std::ignore = co_await exchange->finish();
         co_return;
     }
     if (!co_await exchange->read_all(1000)) co_return;
