@@ -10,7 +10,7 @@ from . import cache
 
 SYSTEM = ("systemd", "systemd-sysv", "systemd-container", "dbus", "libpam-systemd", "iproute2", "procps", "curl", "openssl", "sudo",
           "faketime")
-# The machines cannot download, so this must cover Depends and Recommends of the package.
+# The machines cannot download, so this must cover Depends and Recommends of the package, also in earlier releases.
 FOR_PGHERD = ("postgresql-15", "pgbouncer", "pgbackrest", "prometheus-postgres-exporter", "etcd-server", "etcd-client",
               "libboost-json1.81.0", "libfmt9", "libsqlite3-0", "libyaml-cpp0.7")
 # The package is built on Debian 12, so this also has its libraries, as a machine that was upgraded does. And it can boot under QEMU.
