@@ -38,6 +38,10 @@ endif()
 find_program(PGHERD_LLD NAMES ld.lld-${compiler_major} ld.lld)
 if(PGHERD_LLD)
   add_link_options(--ld-path=${PGHERD_LLD})
+else()
+  # clang would prefer a linker that came with GCC, which may not know where the system's libraries are.
+  find_program(PGHERD_LD ld REQUIRED)
+  add_link_options(--ld-path=${PGHERD_LD})
 endif()
 
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
