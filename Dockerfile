@@ -55,6 +55,7 @@ RUN CCACHE_DISABLE=1 DEV_JOBS=$JOBS ./dev build release pgherd && strip -o /pghe
 FROM postgres${BASE:+-on-base}
 COPY --from=compiler /pgherd /usr/bin/pgherd
 COPY deploy/image/check-upgrades /usr/share/pgherd/
+COPY deploy/debian/copyright /usr/share/doc/pgherd/
 RUN for name in patronictl pebble prometheus-pgbouncer-exporter; do ln -sf pgherd "/usr/bin/$name"; done
 USER 999:999
 ARG BASE
