@@ -10,16 +10,14 @@ from . import cache
 
 SYSTEM = ("systemd", "systemd-sysv", "systemd-container", "dbus", "libpam-systemd", "iproute2", "procps", "curl", "openssl", "sudo",
           "faketime")
-# The machines cannot download, so this must cover Depends and Recommends of the package, also in earlier releases.
-FOR_PGHERD = ("postgresql-15", "pgbouncer", "pgbackrest", "prometheus-postgres-exporter", "etcd-server", "etcd-client",
-              "libboost-json1.81.0", "libfmt9", "libsqlite3-0", "libyaml-cpp0.7")
-# The package is built on Debian 12, so this also has its libraries, as a machine that was upgraded does. And it can boot under QEMU.
-_FOR_DEBIAN_13 = ("postgresql-17", *FOR_PGHERD[1:], "linux-image-cloud-amd64", "openssh-server")
-_ADD_DEBIAN_12 = "sh -c 'sed -n s/trixie/bookworm/gp /etc/apt/sources.list >/etc/apt/sources.list.d/12.list; apt-get -qq update'"
+# The machines cannot download, so this must cover Depends and Recommends of the package.
+FOR_PGHERD = ("pgbouncer", "pgbackrest", "prometheus-postgres-exporter", "etcd-server", "etcd-client", "libsqlite3-0")
+_FOR_EARLIER_RELEASES = ("libboost-json1.81.0", "libfmt9", "libyaml-cpp0.7")
+_FOR_QEMU = ("linux-image-cloud-amd64", "openssh-server")
 
 
 def _steps(packages: Sequence[str], postgres: int) -> Sequence[str]:
-    return (f"apt-get -qq install --install-recommends {' '.join(packages)} >/dev/null",
+    return (f"apt-get -qq install --install-recommends postgresql-{postgres} {' '.join(packages)} >/dev/null",
             f"pg_conftool {postgres} main set port 5432",  # it got another one if the host uses this port
             "rm -f /var/lib/dbus/machine-id /etc/resolv.conf")
 
@@ -34,11 +32,11 @@ def _made(kind: str, release: str, steps: Sequence[str]) -> pathlib.Path:
 
 
 def root() -> pathlib.Path:
-    return _made("booted", "bookworm", _steps(FOR_PGHERD, 15))
+    return _made("booted", "bookworm", _steps((*FOR_PGHERD, *_FOR_EARLIER_RELEASES), 15))
 
 
 def debian_13() -> pathlib.Path:
-    return _made("booted-13", "trixie", (_ADD_DEBIAN_12, *_steps(_FOR_DEBIAN_13, 17)))
+    return _made("booted-13", "trixie", _steps((*FOR_PGHERD, *_FOR_QEMU), 17))
 
 
 def program(name: str) -> list[str]:
