@@ -138,6 +138,7 @@ def main() -> int:
         by_lane = lanes.of_working_directory()
         jobs = choose(options, by_lane, times, verdicts)
         if options.list:
+            signal.signal(signal.SIGPIPE, signal.SIG_DFL)  # The reader, such as `head`, may stop early.
             report.list_jobs([job for job in jobs if not (options.resume and verdicts.recall(job))], times)
             return 0
         (SNAPSHOT / "build").mkdir(exist_ok=True)
