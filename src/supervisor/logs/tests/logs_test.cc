@@ -269,14 +269,14 @@ TEST_F(LogHubTest, SharesTheLoopBetweenAHundredFollowersAWriterAndOthers) {
         loop_.post(ask);
     };
     loop_.post(ask);
-    loop_.run_until(
-        [&] {
+    while (turns <= 1000) {
+        const auto write_until_next_turn = [&, before = turns] {
             (void)!::write(*end, block.data(), block.size());
-            return turns > 1000;
-        },
-        kLimit);
+            return turns > before;
+        };
+        ASSERT_TRUE(loop_.run_until(write_until_next_turn, kLimit));
+    }
     ::close(*end);
-    ASSERT_GT(turns, 1000u);
     const std::size_t lines_of_a_batch = block.size() / 80;
     EXPECT_LT(most_lines_in_a_turn, 50 * lines_of_a_batch) << "others wait for some followers, not for all";
     const auto [least, most] = std::ranges::minmax(counts);
