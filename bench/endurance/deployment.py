@@ -13,7 +13,12 @@ from herdtest.waiting import meanwhile, wait_for
 # Backups are taken, certificates renewed and etcd's history compacted many times in a run.
 BACKUP = {"full": "*/10 * * * *", "incremental": "*/3 * * * *"}
 TLS = {"lifetime": "15min"}
-ETCD = "auto-compaction-retention: 10m\n"
+ETCD = "auto-compaction-retention: 10m\nsnapshot-count: 500\n"
+# etcd keeps 5,000 entries of its Raft log in memory beyond a snapshot, which is more than a site writes in two hours. These requests
+# fill the log beforehand. Each is about as large as a member's record, and deletes a key that does not exist.
+FILL_RAFT_LOG = ("cd /var/lib/pgherd/machine; curl --silent --show-error --fail --fail-early --cacert tls/ca.crt --cert tls/server.crt "
+                 f"""--key tls/server.key --data '{{"key": "{'A' * 1000}"}}' """
+                 '"https://$(head -1 etcd-hosts)/v3/kv/deleterange?[1-6000]" >/dev/null')
 PARAMETERS = {"shared_buffers": "64MB", "max_wal_size": "128MB"}
 EXPORTERS = (8008, 9187, 9127)
 # The ports of the gateway and of the pooler, each to the primary and to the standbys, with pgbench's script for it.
@@ -47,6 +52,7 @@ class Deployment:
         repository = self.s3.repository_on(machines[0])
         cluster.init(machines[0], "", tls=TLS, parameters=PARAMETERS, backup={"repositories": {"s3": repository}, **BACKUP}, **more)
         cluster.join(*machines[1:])
+        machines[0].run(FILL_RAFT_LOG)
 
     def _start_prometheus(self, stack: contextlib.ExitStack) -> None:
         targets = [f"{machine.address}:{port}" for machine in self.machines for port in EXPORTERS]
