@@ -14,7 +14,7 @@ from herdtest.waiting import meanwhile, wait_for
 BACKUP = {"full": "*/10 * * * *", "incremental": "*/3 * * * *"}
 TLS = {"lifetime": "15min"}
 ETCD = "auto-compaction-retention: 10m\nsnapshot-count: 500\n"
-# etcd keeps 5,000 entries of its Raft log in memory beyond a snapshot, which is more than a site writes in two hours. These requests
+# etcd keeps 5,000 entries of its Raft log in memory beyond a snapshot, and its memory grows until it has that many. These requests
 # fill the log beforehand. Each is about as large as a member's record, and deletes a key that does not exist.
 FILL_RAFT_LOG = ("cd /var/lib/pgherd/machine; curl --silent --show-error --fail --fail-early --cacert tls/ca.crt --cert tls/server.crt "
                  f"""--key tls/server.key --data '{{"key": "{'A' * 1000}"}}' """
