@@ -8,10 +8,13 @@ string(REGEX MATCH "^[0-9]+" compiler_major ${CMAKE_CXX_COMPILER_VERSION})
 # The standard library is that of GCC 16. clang finds it by itself only if it is the distribution's.
 find_program(PGHERD_GCC NAMES g++-16 g++)
 if(PGHERD_GCC AND NOT CMAKE_CXX_FLAGS MATCHES "--gcc-install-dir")
-  execute_process(COMMAND ${PGHERD_GCC} -print-libgcc-file-name OUTPUT_VARIABLE libgcc COMMAND_ERROR_IS_FATAL ANY)
+  execute_process(COMMAND ${PGHERD_GCC} -print-libgcc-file-name OUTPUT_VARIABLE libgcc OUTPUT_STRIP_TRAILING_WHITESPACE
+    COMMAND_ERROR_IS_FATAL ANY)
+  cmake_path(NORMAL_PATH libgcc)
   cmake_path(GET libgcc PARENT_PATH gcc_folder)
-  cmake_path(NORMAL_PATH gcc_folder)
-  string(APPEND CMAKE_CXX_FLAGS " --gcc-install-dir=${gcc_folder}")
+  # The folder is named after GCC's version, so an update can move it.
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${libgcc})
+  string(APPEND CMAKE_CXX_FLAGS " \"--gcc-install-dir=${gcc_folder}\"")
 endif()
 include(CheckCXXSourceCompiles)
 check_cxx_source_compiles("#include <version>

@@ -1,11 +1,13 @@
 """tools/toolchain takes the machine's tools where they are new enough, and fetches the others once. micromamba is a stand-in here."""
 import os
+import pathlib
 import shutil
 import subprocess
 
 import pytest
 
 from herdtest import paths
+from herdtest.namespaces import sh
 
 pytestmark = pytest.mark.journey
 
@@ -73,3 +75,44 @@ def test_without_micromamba_the_missing_tool_is_named(programs, part, missing):
     done = toolchain(programs, part)
     assert (done.returncode, done.stdout) == (1, "")
     assert f"{missing} is not on the PATH, nor is micromamba" in done.stderr
+
+
+def add_python(programs, version):
+    """Its environments link to it, as real ones do."""
+    real = programs / f"python{version}"
+    add(programs, real.name, f'[ "$1" = -c ] && echo {real} && exit\n'
+                             f'mkdir -p "$3/bin"; ln -s {real} "$3/bin/python3"; ln -s /bin/true "$3/bin/pip"')
+    (programs / "python3.15").unlink(missing_ok=True)
+    (programs / "python3.15").symlink_to(real)
+    return real
+
+
+def test_the_environment_is_made_again_when_its_python_is_gone(programs):
+    former = add_python(programs, "3.15.0")
+    assert toolchain(programs, "python").returncode == 0
+    former.unlink()
+    present = add_python(programs, "3.15.1")
+    found = shutil.which("python3", path=toolchain(programs, "python").stdout.strip())
+    assert found and os.path.realpath(found) == str(present)
+
+
+def test_a_build_follows_a_gcc_that_has_moved_to_a_folder_with_a_space(programs, tmp_path):
+    libgcc = pathlib.Path(sh(shutil.which("g++-16") or "g++", "-print-libgcc-file-name").strip()).resolve()
+    real_prefix = libgcc.parents[4]  # of lib/gcc/TARGET/VERSION/libgcc.a
+
+    def install_gcc(prefix):
+        prefix.symlink_to(real_prefix)
+        add(programs, "g++-16", f"echo '{prefix / libgcc.relative_to(real_prefix)}'")
+
+    (tmp_path / "main.cc").write_text("#include <version>\nstatic_assert(_GLIBCXX_RELEASE >= 16);\nint main() {}\n")
+    (tmp_path / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 4.4)\nproject(probe CXX)\n"
+                                             f'include("{paths.ROOT}/cmake/PgherdToolchain.cmake")\nadd_executable(probe main.cc)\n')
+    clang = next(filter(None, (shutil.which(f"clang++-{version}") for version in range(22, 41))))
+    build = str(tmp_path / "build")
+    install_gcc(tmp_path / "former")
+    sh("cmake", "-G", "Ninja", "-S", str(tmp_path), "-B", build, f"-DCMAKE_CXX_COMPILER={clang}", "-DCMAKE_CXX_COMPILER_LAUNCHER=",
+       f"-DPGHERD_GCC={programs / 'g++-16'}")
+    (tmp_path / "former").unlink()
+    install_gcc(tmp_path / "new one")
+    sh("cmake", "--build", build)
+    sh(f"{build}/probe")
