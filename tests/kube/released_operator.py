@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """What the operator of a release has stored in Kubernetes. Run as a program, this adds it to the release's folder in tests/releases.
 
-usage: PYTHONPATH=tests tests/kube/released_operator.py CHECKOUT FOLDER
+usage: ./dev python tests/kube/released_operator.py CHECKOUT FOLDER
 CHECKOUT is a clean checkout of the release, in which the image is built."""
 import json
 import lzma

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Adds a release to this folder: what its program stores, and its surface. It needs root.
 
-usage: tests/releases/make.py CHECKOUT
+usage: ./dev python tests/releases/make.py CHECKOUT
 CHECKOUT is a clean checkout of the release, in which the program, the package and the charm are built.
 An archive that exists is never made again."""
 import contextlib
