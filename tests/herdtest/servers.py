@@ -16,7 +16,8 @@ def certify(ca_file, certificate, key, host="localhost"):
     """Makes a CA, and with it a certificate for the host."""
     ca_key = f"{ca_file}.key"
     new_key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "30"]
-    authority = ["-x509", *new_key, "-keyout", ca_key, "-out", ca_file, "-subj", "/CN=test authority"]
+    authority = ["-x509", *new_key, "-keyout", ca_key, "-out", ca_file, "-subj", "/CN=test authority",
+                 "-addext", "keyUsage=critical,keyCertSign,cRLSign"]
     server = ["-x509", "-CA", ca_file, "-CAkey", ca_key, *new_key, "-keyout", key, "-out", certificate, "-subj", f"/CN={host}",
               "-addext", f"subjectAltName=DNS:{host},IP:{host.replace('localhost', '127.0.0.1')}",
               "-addext", "basicConstraints=critical,CA:FALSE"]
