@@ -1,4 +1,5 @@
 """A standby with recovery_min_apply_delay."""
+import concurrent.futures
 import contextlib
 import signal
 import subprocess
@@ -56,3 +57,22 @@ def test_a_delayed_standby_keeps_its_delay_through_a_failover_a_switchover_and_a
         wait_for("it to be a voter again", lambda: delayed.status().get("quorum_standby"))
         assert delayed.sql("select string_agg(n::text, ' ') from t") == "1"
         assert delayed.postmaster == postmaster, "it has replayed the lost commit, and was rewound again"
+
+
+def test_a_rolling_restart_waits_until_a_delayed_standby_has_replayed_a_lower_limit():
+    with contextlib.closing(Cluster()) as cluster:
+        cluster.start()
+        leader, (prompt, delayed) = cluster.leader(), cluster.standbys()
+        set_delay(delayed, "1h")
+        wait_for("its tag", lambda: "recovery_min_apply_delay" in ctl(cluster, "list").stdout)
+        leader.sql("create table t ()")
+        postmaster = delayed.postmaster
+        assert ctl(cluster, "edit-config", "--force", "-p", "max_connections=90").returncode == 0
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            rolling = pool.submit(ctl, cluster, "restart", "--rolling", "--force")
+            wait_for("the other standby", lambda: rolling.done() or prompt.sql("show max_connections") == "90")
+            assert delayed.postmaster == postmaster
+            set_delay(delayed, "0")
+            assert rolling.result().returncode == 0, rolling.result()
+        assert {member.sql("show max_connections") for member in (leader, prompt, delayed)} == {"90"}

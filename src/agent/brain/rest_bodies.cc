@@ -79,6 +79,7 @@ void add_agent(api::MemberStatus& status, const AgentState& state) {
     if (auto id = system_id(state)) status.database_system_identifier = std::to_string(id->value());
     status.pending_restart = state.published.pending_restart;
     if (status.pending_restart) status.pending_restart_reason = state.published.pending_restart_reason;
+    status.awaited_limits = state.seen.pg.awaited_limits;
     status.settings_due = state.settings_due;
     status.parameters_not_in_force = state.seen.pg.not_in_force;
     status.parameters_not_in_force.merge(overruled_by_platform(state.config, state.seen.config));

@@ -63,6 +63,7 @@ void agent_fields(Codec& codec, MemberStatus& status) {
     codec.field("database_system_identifier", status.database_system_identifier);
     codec.field("pending_restart", status.pending_restart);
     codec.field("pending_restart_reason", status.pending_restart_reason);
+    codec.field("awaited_limits", status.awaited_limits);
     codec.field("settings_due", status.settings_due);
     codec.field("parameters_not_in_force", status.parameters_not_in_force);
     codec.field("scheduled_restart", status.scheduled_restart);

@@ -107,6 +107,7 @@ struct MemberStatus {
     std::string database_system_identifier;
     bool pending_restart = false;
     PendingRestart pending_restart_reason;
+    std::vector<std::string> awaited_limits;  // see PostgresState
     bool settings_due = false;
     std::map<std::string, std::string> parameters_not_in_force;
     std::optional<PlannedRestart> scheduled_restart;

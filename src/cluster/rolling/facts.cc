@@ -79,6 +79,7 @@ Facts facts_of(const api::ClusterStatus& cluster, const DynamicConfig& config, c
         const api::MemberStatus& status = status_of(member.name);
         member.settled = !status.settings_due;
         member.pending = status.pending_restart_reason;
+        member.awaited_limits = status.awaited_limits;
         member.refused = status.parameters_not_in_force;
         member.version = status.server_version;
         member.started = status.postmaster_start_time;

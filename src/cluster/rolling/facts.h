@@ -33,6 +33,7 @@ struct Member {
     // For a restart.
     bool settled = true;  // it has read the current configuration, so `pending` is complete
     api::PendingRestart pending;
+    std::vector<std::string> awaited_limits;     // those of `pending` that a restart would not apply yet
     std::map<std::string, std::string> refused;  // parameters that it runs without, and why
     int version = 0;                             // that it runs, as server_version_num; 0 = not known
     std::string started;                         // when its PostgreSQL was started

@@ -48,7 +48,16 @@ bool must_restart_in_place(const Member& leader) {
     return leader.need == Need::restart && std::ranges::any_of(leader.pending, lowers_shared_limit);
 }
 
+bool only_awaits_limits(const Member& member) {
+    return member.need == Need::restart &&
+           std::ranges::all_of(std::views::keys(member.pending), [&](const std::string& name) {
+               return std::ranges::contains(member.awaited_limits, name);
+           });
+}
+
+// Patroni and earlier releases do not report which limits they await.
 bool gains_from_change(const Member& standby, const Member& leader) {
+    if (only_awaits_limits(standby)) return false;
     return !must_restart_in_place(leader) || !std::ranges::all_of(standby.pending, lowers_shared_limit);
 }
 
@@ -184,6 +193,19 @@ std::optional<Step> change_standby(const Facts& facts, const Member& leader) {
     return std::nullopt;
 }
 
+// What is left cannot be applied yet. For a standby leader, someone has to change the cluster that it
+// follows.
+std::optional<Step> await_lower_limits(const Facts& facts, const Member& leader) {
+    if (only_awaits_limits(leader))
+        return Step{.action = Action::stuck,
+                    .text = fmt::format("{} cannot lower {} before the cluster that it follows has done so",
+                                        leader.name, join(leader.awaited_limits, ", "))};
+    const Member* standby = last(facts, only_awaits_limits);
+    if (!standby || needs_change(leader)) return std::nullopt;
+    return wait("{} has not replayed the primary's lower {} yet", standby->name,
+                join(standby->awaited_limits, ", "));
+}
+
 // --- the leader
 
 bool may_succeed(const Member& member, const Facts& facts) {
@@ -238,7 +260,7 @@ Step next_step(const Facts& facts) {
     for (const auto rule : {await_other_work, replace_broken_standby, await_readiness})
         if (auto step = rule(facts)) return std::move(*step);
     const Member& leader = *last(facts, [](const Member& member) { return member.leads; });
-    for (const auto rule : {await_same_change, stop_at_refused_value, change_standby})
+    for (const auto rule : {await_same_change, stop_at_refused_value, change_standby, await_lower_limits})
         if (auto step = rule(facts, leader)) return std::move(*step);
     return change_leader(facts, leader);
 }
@@ -264,6 +286,9 @@ api::Request request_for(const Step& step) {
 }
 
 std::vector<Step> whole_plan(Facts facts) {
+    // The standbys catch up by themselves.
+    for (Member& member : facts.members)
+        if (!member.leads) member.awaited_limits.clear();
     std::vector<Step> steps;
     for (Step step = next_step(facts); step.action != Action::none; step = next_step(facts)) {
         steps.push_back(step);

@@ -103,6 +103,7 @@ Async<void> Monitor::ask_server(PostgresState& state, Instant deadline) {
     }
     observer_.read_history_files(state);
     observer_.add_pending_restarts(facts, state);
+    if (*state.in_recovery) co_await observer_.find_awaited_limits(state);
     co_return co_await act_on_answer(loan.session, facts, state, deadline);
 }
 

@@ -28,6 +28,11 @@ bool same_value(const std::string& a, const std::string& b) {
     return (on(a) && on(b)) || (off(a) && off(b));
 }
 
+bool is_less(const std::string& a, const std::string& b) {
+    const auto first = parse_int(a), second = parse_int(b);
+    return first && second && *first < *second;
+}
+
 // If so, the standby cannot have switched to one, and a failover need not wait for a replication session.
 bool knows_no_later_timeline(const std::string& data_dir, Timeline streamed) {
     const auto newest = newest_timeline(data_dir);
@@ -189,6 +194,18 @@ void Observer::add_pending_restarts(const ServerFacts& facts, PostgresState& sta
     for (const std::string& name : differences(setback->wanted, setback->instead))
         state.pending_restart[name] = {value(setback->instead.parameters, name),
                                        value(setback->wanted.parameters, name)};
+}
+
+// A standby starts with at least the limits in its pg_control, which follow the primary's through the WAL.
+// Reading that file runs a program, so it is read only while a limit is being lowered.
+asio::awaitable<void> Observer::find_awaited_limits(PostgresState& state) {
+    for (const auto& [name, values] : state.pending_restart) {
+        if (!control_.last() || !control_.last()->limits.contains(name)) continue;
+        if (!is_less(values.new_value, values.old_value)) continue;
+        const auto control = co_await control_.read();
+        if (control && control->limits.contains(name) && is_less(values.new_value, control->limits.at(name)))
+            state.awaited_limits.push_back(name);
+    }
 }
 
 void Observer::remember(const PostgresState& state, bool complete) {

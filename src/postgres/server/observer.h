@@ -51,6 +51,7 @@ class Observer {
                                        Instant deadline);
     void read_history_files(PostgresState& state);
     void add_pending_restarts(const ServerFacts& facts, PostgresState& state) const;
+    asio::awaitable<void> find_awaited_limits(PostgresState& state);
     // Stores `state` as answer(). `complete` is false if any stage failed.
     void remember(const PostgresState& state, bool complete);
     void finish(PostgresState& state);

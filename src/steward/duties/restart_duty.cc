@@ -127,8 +127,6 @@ Async<Report> RestartDuty::take(Roll& roll, rolling::Step step, SituationPtr now
     roll.attempts.insert(step.attempt);
     roll.progressed = clock_.now();
     describe(roll, OperationState::done, step.text);
-    // Standbys learn of lower limits from the WAL of the restarted primary.
-    if (step.member == now->self) roll.not_before = clock_.now() + kSettles;
     co_return Report{fmt::format("{} has restarted", step.member), kShortestLook};
 }
 

@@ -61,6 +61,8 @@ struct Described {
                 status.state = MemberState::stopped;
             } else if (word.starts_with('!')) {
                 status.parameters_not_in_force[word.substr(1)] = "it does not start with that value";
+            } else if (word.starts_with('~')) {
+                status.awaited_limits.push_back(word.substr(1));
             } else if (word == "unsettled") {
                 status.settings_due = true;
             } else if (word.starts_with('+')) {
@@ -119,6 +121,17 @@ TEST(Planner, DoesNotRepeatARestartInVainUntilThePrimaryHasRestarted) {
     EXPECT_EQ(next_step(facts).action, Step::Action::stuck);
     facts.member("a").started = "later";
     EXPECT_EQ(next_step(facts).action, Step::Action::restart);
+}
+
+TEST(Planner, RestartsAStandbyForALowerLimitOnlyAfterItHasReplayedIt) {
+    const auto next = [](const std::string& standbys) {
+        return next_step(facts_in("a primary\n" + standbys));
+    };
+    const std::string behind = "c max_connections=100>50 ~max_connections";
+    EXPECT_EQ(next(behind).action, Step::Action::wait);
+    EXPECT_EQ(next(behind).text, "c has not replayed the primary's lower max_connections yet");
+    EXPECT_EQ(next("b max_connections=100>50\n" + behind).text, "restart b to apply max_connections");
+    EXPECT_EQ(next(behind + " max_wal_senders=10>5").action, Step::Action::restart);
 }
 
 TEST(Planner, LeavesParametersAloneInAMinorUpgrade) {

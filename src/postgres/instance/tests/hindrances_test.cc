@@ -99,6 +99,26 @@ TEST_F(HindranceTest, TellsWhyReplayStandsStillAndEndsIt) {
     EXPECT_EQ(two.sql("SHOW max_connections"), "150");
 }
 
+TEST_F(HindranceTest, AwaitsALowerLimitUntilItHasReplayedIt) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
+    ASSERT_NO_FATAL_FAILURE(begin_streaming(one, two));
+    const auto awaits = [&](const std::vector<std::string>& limits) {
+        return two.becomes([&](const PostgresState& now) {
+            return now.pending_restart.contains("max_connections") && now.awaited_limits == limits;
+        });
+    };
+    two.sql("SELECT pg_wal_replay_pause()");
+    for (Member* member : {&one, &two}) set(*member, "max_connections", "30");
+    ASSERT_DONE(two.reload());
+    ASSERT_DONE(restart(one));
+    EXPECT_TRUE(awaits({"max_connections"}));
+
+    two.sql("SELECT pg_wal_replay_resume()");
+    ASSERT_TRUE(awaits({}));
+    ASSERT_DONE(restart(two));
+    EXPECT_EQ(two.sql("SHOW max_connections"), "30");
+}
+
 TEST_F(HindranceTest, LeavesItsUpstreamAndKeepsItsDelayUntilItIsPromoted) {
     Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
     set(two, "recovery_min_apply_delay", "1h");
