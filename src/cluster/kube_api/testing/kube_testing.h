@@ -171,7 +171,7 @@ class KubeServer {
                      dir_.file(std::string(key) + ".key")});
         openssl({"pkey", "-in", dir_.file("server.key"), "-pubout", "-out", dir_.file("server.pub")});
         openssl({"req", "-x509", "-new", "-key", dir_.file("ca.key"), "-subj", "/CN=ca", "-days", "30",
-                 "-out", dir_.file("ca.crt")});
+                 "-addext", "keyUsage=critical,keyCertSign", "-out", dir_.file("ca.crt")});
         for (const auto& [name, subject] :
              {std::pair{"server", "/CN=server"}, {"client", "/O=system:masters/CN=admin"}}) {
             const std::string base = dir_.file(name);
