@@ -61,8 +61,8 @@ void Caretaker::see(const Room& room) {
             "The database of {} has reached {:.0f} % of its quota, and failover is not possible once it is "
             "full: run etcd with --auto-compaction-retention or a larger --quota-backend-bytes{}.",
             gateway_.describe(), 100 * room.used / room.quota, compaction_failure_);
+    const bool watchful = revision || !warning.empty() || !warning_.empty();
     ask_for_alarms(std::move(warning));
-    const bool watchful = revision || !warning_.empty();
     look_in(std::min(until_next_look(room), watchful ? kLookAfterFailure : Duration::max()));
 }
 
@@ -89,6 +89,8 @@ void Caretaker::ask_for_alarms(std::string otherwise) {
                  ? fmt::format("The database of {} is full (alarm NOSPACE), so failover is not possible: {}.",
                                gateway_.describe(), kMakeRoom)
                  : otherwise);
+        // The status fails until a look finds the alarm disarmed.
+        if (full) look_in(kLookSoon);
     };
     gateway_.call("/maintenance/alarm", R"({"action":"GET"})", Repeat::reading, clock_.now() + kCareLimit,
                   scope_.bind(std::move(answered)));

@@ -1,4 +1,5 @@
 // What etcd alone promises: several endpoints, restarts, silence, login, TLS.
+#include "cluster/store_etcd/caretaker.h"
 #include "etcd_testing.h"
 #include "lib/base/files.h"
 #include "lib/http/server.h"
@@ -65,6 +66,26 @@ TEST_F(EtcdStoreTest, GoesToTheEndpointThatWorks) {
     ASSERT_TRUE(caller_.reachable(*store));
     EXPECT_TRUE(caller_.put(*store, "config", "x"));
     EXPECT_EQ((*caller_.load(*store))->records.at("config").value, "x");
+}
+
+// With so much room, the regular look would come after ten minutes.
+TEST_F(EtcdStoreTest, NoticesSoonThatAnAlarmWasDisarmed) {
+    struct : Log {
+        void write(const LogEvent&) override {}
+    } log;
+    EtcdServer server;
+    ASSERT_TRUE(caller_.reachable(*open(server.config())));
+    const auto alarm = [&](std::string_view action) {
+        post(server, "/v3/maintenance/alarm",
+             fmt::format(R"({{"action":"{}","alarm":"NOSPACE","memberID":"1"}})", action));
+    };
+    alarm("ACTIVATE");
+    std::string warning;
+    etcd::Caretaker caretaker(loop_, server.config(), log);
+    caretaker.start([] { return true; }, [&](std::string text) { warning = std::move(text); });
+    ASSERT_TRUE(run_until([&] { return warning.contains("NOSPACE"); }));
+    alarm("DEACTIVATE");
+    EXPECT_TRUE(run_until([&] { return warning.empty(); }));
 }
 
 // The servers are separate clusters, so a value tells which of them is in use.
