@@ -115,9 +115,12 @@ void check_agent(const std::string& member, const api::MemberStatus& status, std
                 "Run `pgherd ctl upgrade`.");
         else
             pending.push_back(name);
-    if (!pending.empty())
-        add("parameters", Level::warning, "restart pending for " + join(pending, ", "),
-            "Run `pgherd ctl restart --rolling`, unless pgherd restarts the members automatically.");
+    if (pending.empty()) return;
+    add("parameters", Level::warning, "restart pending for " + join(pending, ", "),
+        pending == status.awaited_limits
+            ? "A standby cannot have a lower value than its primary. Run `pgherd ctl restart --rolling`; in "
+              "a standby cluster, first lower the value on its source."
+            : "Run `pgherd ctl restart --rolling`, unless pgherd restarts the members automatically.");
 }
 
 std::string describe_healthy(const ClusterView& view) {

@@ -37,7 +37,7 @@ class RollingRestart {
         if (!obstacle.empty()) return fail(fmt::format("cannot {} now: {}", verb(), obstacle));
         if (plan.empty()) {
             context_.say("{}", upgrades() ? "No other minor version is installed. " + versions()
-                                          : "No member needs a restart");
+                                          : stays_pending().value_or("No member needs a restart"));
             return {};
         }
         if (check || !context_.terminal.yes) {
@@ -48,7 +48,7 @@ class RollingRestart {
         PGHERD_CHECK(
             context_.confirm(verb(), "Are you sure you want to {} cluster {}?", verb(), context_.scope));
         PGHERD_CHECK(take_steps());
-        context_.say("{}", upgrades() ? versions() : "No restarts are pending.");
+        context_.say("{}", upgrades() ? versions() : stays_pending().value_or("No restarts are pending."));
         return {};
     }
 
@@ -84,6 +84,12 @@ class RollingRestart {
     std::string unready_member() const {
         const auto member = std::ranges::find(facts_.members, false, &rolling::Member::ready);
         return member == facts_.members.end() ? "" : member->name + " is not ready";
+    }
+
+    // What no restart can apply, once no step is left.
+    std::optional<std::string> stays_pending() const {
+        const std::string text = rolling::next_step(facts_).text;
+        return text.empty() ? std::nullopt : std::optional(text);
     }
 
     Status take_steps() {

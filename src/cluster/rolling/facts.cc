@@ -75,10 +75,12 @@ Facts facts_of(const api::ClusterStatus& cluster, const DynamicConfig& config, c
     for (api::ClusterMember& member : fresh.members)
         refresh(member, status_of(member.name), leader.xlog ? leader.xlog->furthest() : Lsn{});
     Facts facts = facts_of(fresh, config);
+    if (leader.role == Role::standby_leader) facts.awaited_from_source = leader.awaited_limits;
     for (Member& member : facts.members) {
         const api::MemberStatus& status = status_of(member.name);
         member.settled = !status.settings_due;
         member.pending = status.pending_restart_reason;
+        for (const std::string& limit : facts.awaited_from_source) member.pending.erase(limit);
         member.awaited_limits = status.awaited_limits;
         member.refused = status.parameters_not_in_force;
         member.version = status.server_version;

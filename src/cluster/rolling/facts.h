@@ -46,6 +46,8 @@ struct Facts {
     SynchronousMode synchronous_mode = SynchronousMode::off;  // off in a standby cluster
     std::vector<api::OperationKind> running;                  // other operations
     std::set<std::string> attempts;                           // Step::attempt of the restarts so far
+    // In a standby cluster, the limits that its source has not lowered. They are in no member's `pending`.
+    std::vector<std::string> awaited_from_source;
 
     Member& member(const std::string& name);  // adds one that is not ready, if there is none
     void note_running(const std::vector<api::Operation>& operations);

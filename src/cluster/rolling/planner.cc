@@ -193,13 +193,7 @@ std::optional<Step> change_standby(const Facts& facts, const Member& leader) {
     return std::nullopt;
 }
 
-// What is left cannot be applied yet. For a standby leader, someone has to change the cluster that it
-// follows.
 std::optional<Step> await_lower_limits(const Facts& facts, const Member& leader) {
-    if (only_awaits_limits(leader))
-        return Step{.action = Action::stuck,
-                    .text = fmt::format("{} cannot lower {} before the cluster that it follows has done so",
-                                        leader.name, join(leader.awaited_limits, ", "))};
     const Member* standby = last(facts, only_awaits_limits);
     if (!standby || needs_change(leader)) return std::nullopt;
     return wait("{} has not replayed the primary's lower {} yet", standby->name,
@@ -231,6 +225,12 @@ Step change_leader(const Facts& facts, const Member& leader) {
             .successor = successor->name};
 }
 
+std::string what_stays_pending(const Facts& facts) {
+    if (facts.awaited_from_source.empty()) return "";
+    return fmt::format("{} cannot be lowered before the source of this standby cluster has the lower value",
+                       join(facts.awaited_from_source, ", "));
+}
+
 // As if the step had succeeded.
 void assume_done(const Step& step, Facts& facts) {
     Member& member = facts.member(step.member);
@@ -256,7 +256,7 @@ void assume_done(const Step& step, Facts& facts) {
 }  // namespace
 
 Step next_step(const Facts& facts) {
-    if (!last(facts, needs_change)) return {};
+    if (!last(facts, needs_change)) return {.text = what_stays_pending(facts)};
     for (const auto rule : {await_other_work, replace_broken_standby, await_readiness})
         if (auto step = rule(facts)) return std::move(*step);
     const Member& leader = *last(facts, [](const Member& member) { return member.leads; });
@@ -287,8 +287,7 @@ api::Request request_for(const Step& step) {
 
 std::vector<Step> whole_plan(Facts facts) {
     // The standbys catch up by themselves.
-    for (Member& member : facts.members)
-        if (!member.leads) member.awaited_limits.clear();
+    for (Member& member : facts.members) member.awaited_limits.clear();
     std::vector<Step> steps;
     for (Step step = next_step(facts); step.action != Action::none; step = next_step(facts)) {
         steps.push_back(step);

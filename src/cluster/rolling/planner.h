@@ -17,7 +17,7 @@ namespace pgherd::rolling {
 
 struct Step {
     enum class Action : std::uint8_t {
-        none,   // no member needs anything
+        none,   // no member needs anything; there is a text only if a limit stays pending
         wait,   // for something that passes, or that the status of the cluster reports
         stuck,  // a restart has not had its effect, and is not repeated
         restart,

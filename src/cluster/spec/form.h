@@ -307,7 +307,7 @@ void form(auto& show, Care& care) {
          "synchronous standbys can ensure that it acknowledges no more commits; `lease` always waits.");
     show("restart_when_needed", care.restart_when_needed,
          "Performs a rolling restart automatically when a changed parameter requires a restart or a new "
-         "minor version of PostgreSQL is installed. Otherwise, use `pgherd ctl restart --pending` and "
+         "minor version of PostgreSQL is installed. Otherwise, use `pgherd ctl restart --rolling` and "
          "`pgherd ctl upgrade`.");
 }
 

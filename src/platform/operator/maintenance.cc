@@ -19,8 +19,9 @@ void plan_restarts(const Observed& observed, Plan& plan) {
     for (const std::string& attempt : observed.restarts)
         if (attempt.starts_with(generation)) facts.attempts.insert(attempt.substr(generation.size()));
     const rolling::Step step = rolling::next_step(facts);
-    if (step.action == Action::none) return;
-    if (step.action == Action::stuck) return plan.wait("RestartNeeded", step.text + ".");
+    if (step.text.empty()) return;
+    if (step.action == Action::none || step.action == Action::stuck)
+        return plan.wait("RestartNeeded", step.text + ".");
     if (step.acts())
         plan.changes.emplace_back(Call{step.member, rolling::request_for(step), generation + step.attempt});
     plan.wait("Restarting", fmt::format("The rolling restart {} {}.",

@@ -91,7 +91,7 @@ Result<Plan> reconcile_rendered(const Observed& observed) {
     for (const auto& [name, answers] : observed.answers)
         if (const std::string parameters = parameters_awaiting_restart(answers); !parameters.empty())
             plan.wait("RestartNeeded",
-                      fmt::format("{} needs a restart for {}; run `pgherd ctl restart --pending`.", name,
+                      fmt::format("{} needs a restart for {}; run `pgherd ctl restart --rolling`.", name,
                                   parameters));
     std::ranges::move(secrets.pending, std::back_inserter(plan.pending));
     return plan;

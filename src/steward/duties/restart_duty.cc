@@ -62,7 +62,10 @@ Async<Report> RestartDuty::attend(News& news) {
     // No event says that a standby has caught up.
     const Duration waited = clock_.now() - roll.progressed;
     const Duration again = std::clamp<Duration>(waited / 4, kShortestLook, kLongestLook);
-    if (step.action == Action::none) co_return Report{.again = again};
+    if (step.action == Action::none) {
+        describe(roll, OperationState::done, step.text);
+        co_return Report{step.text, again};
+    }
     describe(roll, OperationState::waiting, step.text);
     co_return Report{
         .text = "a rolling restart is waiting: " + step.text,

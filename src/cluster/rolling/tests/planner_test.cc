@@ -134,6 +134,12 @@ TEST(Planner, RestartsAStandbyForALowerLimitOnlyAfterItHasReplayedIt) {
     EXPECT_EQ(next(behind + " max_wal_senders=10>5").action, Step::Action::restart);
 }
 
+TEST(Planner, NamesTheLimitThatAStandbyClusterAwaitsFromItsSource) {
+    const Step step = next_step(facts_in("a standby_leader max_connections=100>50 ~max_connections"));
+    EXPECT_EQ(step.action, Step::Action::none);
+    EXPECT_TRUE(step.text.starts_with("max_connections cannot be lowered")) << step.text;
+}
+
 TEST(Planner, LeavesParametersAloneInAMinorUpgrade) {
     Facts facts = facts_in("a primary\nb shared_buffers=1>2");
     facts.member("b").need = Need::nothing;
