@@ -35,11 +35,9 @@ class RollingRestart {
                                      : plan.back().acts() ? ""
                                                           : plan.back().text;
         if (!obstacle.empty()) return fail(fmt::format("cannot {} now: {}", verb(), obstacle));
-        if (plan.empty()) {
-            context_.say("{}", upgrades() ? "No other minor version is installed. " + versions()
-                                          : stays_pending().value_or("No member needs a restart"));
-            return {};
-        }
+        if (plan.empty())
+            return conclude(upgrades() ? "No other minor version is installed. " + versions()
+                                       : "No member needs a restart");
         if (check || !context_.terminal.yes) {
             context_.say("The {} has these steps:", verb());
             for (const rolling::Step& step : plan) context_.say("  {}", planned_text(step));
@@ -48,8 +46,7 @@ class RollingRestart {
         PGHERD_CHECK(
             context_.confirm(verb(), "Are you sure you want to {} cluster {}?", verb(), context_.scope));
         PGHERD_CHECK(take_steps());
-        context_.say("{}", upgrades() ? versions() : stays_pending().value_or("No restarts are pending."));
-        return {};
+        return conclude(upgrades() ? versions() : "No restarts are pending.");
     }
 
   private:
@@ -86,10 +83,12 @@ class RollingRestart {
         return member == facts_.members.end() ? "" : member->name + " is not ready";
     }
 
-    // What no restart can apply, once no step is left.
-    std::optional<std::string> stays_pending() const {
-        const std::string text = rolling::next_step(facts_).text;
-        return text.empty() ? std::nullopt : std::optional(text);
+    // No step is left, but a limit may still be pending in a standby cluster.
+    Status conclude(const std::string& success) {
+        const std::string left = upgrades() ? "" : rolling::next_step(facts_).text;
+        if (!left.empty()) return fail("a restart is still pending: " + left);
+        context_.say("{}", success);
+        return {};
     }
 
     Status take_steps() {

@@ -20,6 +20,10 @@ class RollingRestartOfOne : public testing::Test {
             status.settings_due = remote.sleeps < settles_after_sleeps;
             status.pending_restart = restarts == 0 || !restart_helps;
             if (status.pending_restart) status.pending_restart_reason["max_connections"] = {"100", "50"};
+            if (awaits_source) {
+                status.role = Role::standby_leader;
+                status.awaited_limits = {"max_connections"};
+            }
             return api::Reply{.body = write_json(status)};
         };
     }
@@ -34,6 +38,7 @@ class RollingRestartOfOne : public testing::Test {
     FakeTerminal terminal;
     int settles_after_sleeps = 0;
     bool restart_helps = true;
+    bool awaits_source = false;
     int restarts = 0;
 };
 
@@ -50,6 +55,14 @@ TEST_F(RollingRestartOfOne, StopsWithinSecondsWhenARestartHasNoEffect) {
     EXPECT_TRUE(done.error().message.contains("lower value than its primary")) << done.error().message;
     EXPECT_EQ(restarts, 1);
     EXPECT_LT(remote.sleeps, 20);
+}
+
+TEST_F(RollingRestartOfOne, FailsWithoutARestartWhileItsSourceHasAHigherLimit) {
+    awaits_source = true;
+    const Status done = run();
+    ASSERT_FALSE(done);
+    EXPECT_TRUE(done.error().message.contains("before the source")) << done.error().message;
+    EXPECT_EQ(restarts, 0);
 }
 
 TEST_F(RollingRestartOfOne, WithAStandbyPromisesNoSuccessorInADryRun) {
