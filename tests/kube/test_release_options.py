@@ -69,7 +69,7 @@ def test_an_image_with_one_version_can_be_released_beside_the_default(registry, 
     assert done.returncode == 0, done.stderr
 
 
-@pytest.mark.parametrize(("words", "cause"), [([], "Pass --plain-http"), (["--plain-http", "--postgres", "19"], "invalid choice: 19")])
+@pytest.mark.parametrize(("words", "cause"), [([], "Pass --plain-http"), (["--plain-http", "--postgres", "19"], "invalid choice: '19'")])
 def test_a_mistake_in_a_releases_options_is_named(registry, tmp_path, words, cause):
     done = release(registry, tmp_path, *words)
     assert done.returncode and cause in done.stderr
