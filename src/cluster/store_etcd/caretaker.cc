@@ -89,8 +89,11 @@ void Caretaker::ask_for_alarms(std::string otherwise) {
                  ? fmt::format("The database of {} is full (alarm NOSPACE), so failover is not possible: {}.",
                                gateway_.describe(), kMakeRoom)
                  : otherwise);
-        // The status fails until a look finds the alarm disarmed.
-        if (full) look_in(kLookSoon);
+        if (!full) return;
+        // `ctl status` reports a failure until the alarm is seen disarmed, so ask again soon.
+        next_question_ = clock_.call_at(clock_.now() + kLookSoon, scope_.bind([this, otherwise] {
+            if (in_charge_()) ask_for_alarms(otherwise);
+        }));
     };
     gateway_.call("/maintenance/alarm", R"({"action":"GET"})", Repeat::reading, clock_.now() + kCareLimit,
                   scope_.bind(std::move(answered)));

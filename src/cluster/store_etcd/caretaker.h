@@ -42,6 +42,7 @@ class Caretaker {
     std::string warning_;
     std::string compaction_failure_;
     Timer next_look_;
+    Timer next_question_;  // about an alarm; a whole look could compact the history again
     Scope scope_;
 };
 
