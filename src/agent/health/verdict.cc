@@ -118,8 +118,8 @@ void check_agent(const std::string& member, const api::MemberStatus& status, std
     if (pending.empty()) return;
     add("parameters", Level::warning, "restart pending for " + join(pending, ", "),
         pending == status.awaited_limits
-            ? "A standby cannot have a lower value than its primary. Run `pgherd ctl restart --rolling`; in "
-              "a standby cluster, first lower the value on its source."
+            ? "A standby can lower this only after it has replayed its primary's restart. In a standby "
+              "cluster, lower it on the source first. Then run `pgherd ctl restart --rolling`."
             : "Run `pgherd ctl restart --rolling`, unless pgherd restarts the members automatically.");
 }
 

@@ -55,9 +55,14 @@ bool only_awaits_limits(const Member& member) {
            });
 }
 
-// Patroni and earlier releases do not report which limits they await.
+Step await_replay(const Member& standby) {
+    return wait("{} has not replayed the primary's lower {} yet", standby.name,
+                join(standby.awaited_limits, ", "));
+}
+
 bool gains_from_change(const Member& standby, const Member& leader) {
     if (only_awaits_limits(standby)) return false;
+    // Patroni and earlier releases report no awaited limits, so the leader's state has to tell.
     return !must_restart_in_place(leader) || !std::ranges::all_of(standby.pending, lowers_shared_limit);
 }
 
@@ -196,8 +201,7 @@ std::optional<Step> change_standby(const Facts& facts, const Member& leader) {
 std::optional<Step> await_lower_limits(const Facts& facts, const Member& leader) {
     const Member* standby = last(facts, only_awaits_limits);
     if (!standby || needs_change(leader)) return std::nullopt;
-    return wait("{} has not replayed the primary's lower {} yet", standby->name,
-                join(standby->awaited_limits, ", "));
+    return await_replay(*standby);
 }
 
 // --- the leader
@@ -218,6 +222,8 @@ Step change_leader(const Facts& facts, const Member& leader) {
     if (in_place) return change(leader, leader, facts);
     const Member* successor = successor_of_leader(facts);
     if (!successor) return wait("no standby can take over from {}", leader.name);
+    // Once promoted, it would force its higher limit on the other members.
+    if (only_awaits_limits(*successor)) return await_replay(*successor);
     return {.action = Action::switchover,
             .text = fmt::format("switch over to {}, as {} has {}", successor->name, leader.name,
                                 purpose_of(leader)),
@@ -227,7 +233,7 @@ Step change_leader(const Facts& facts, const Member& leader) {
 
 std::string what_stays_pending(const Facts& facts) {
     if (facts.awaited_from_source.empty()) return "";
-    return fmt::format("{} cannot be lowered before the source of this standby cluster has the lower value",
+    return fmt::format("{} cannot be lowered until the source of this standby cluster has lowered it",
                        join(facts.awaited_from_source, ", "));
 }
 
@@ -286,7 +292,7 @@ api::Request request_for(const Step& step) {
 }
 
 std::vector<Step> whole_plan(Facts facts) {
-    // The standbys catch up by themselves.
+    // Assume that each standby replays the lower limits before its turn.
     for (Member& member : facts.members) member.awaited_limits.clear();
     std::vector<Step> steps;
     for (Step step = next_step(facts); step.action != Action::none; step = next_step(facts)) {

@@ -61,7 +61,7 @@ TEST_F(RollingRestartOfOne, FailsWithoutARestartWhileItsSourceHasAHigherLimit) {
     awaits_source = true;
     const Status done = run();
     ASSERT_FALSE(done);
-    EXPECT_TRUE(done.error().message.contains("before the source")) << done.error().message;
+    EXPECT_TRUE(done.error().message.contains("until the source")) << done.error().message;
     EXPECT_EQ(restarts, 0);
 }
 

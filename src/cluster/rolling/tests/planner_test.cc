@@ -134,6 +134,12 @@ TEST(Planner, RestartsAStandbyForALowerLimitOnlyAfterItHasReplayedIt) {
     EXPECT_EQ(next(behind + " max_wal_senders=10>5").action, Step::Action::restart);
 }
 
+TEST(Planner, DoesNotHandOverToAStandbyThatAwaitsALowerLimit) {
+    const Step step =
+        next_step(facts_in("a primary shared_buffers=1>2\nb max_connections=100>50 ~max_connections"));
+    EXPECT_EQ(step.action, Step::Action::wait) << step.text;
+}
+
 TEST(Planner, NamesTheLimitThatAStandbyClusterAwaitsFromItsSource) {
     const Step step = next_step(facts_in("a standby_leader max_connections=100>50 ~max_connections"));
     EXPECT_EQ(step.action, Step::Action::none);
