@@ -163,8 +163,7 @@ struct PostgresState {
     // When the postmaster has started its other processes. It does so anew after one of them has crashed.
     std::optional<WallTime> sessions_since;
     std::map<std::string, PendingRestartReason> pending_restart;
-    // The lowered limits among those, which a standby cannot apply until it has replayed the primary's
-    // change.
+    // The limits in `pending_restart` that a standby cannot lower until it has replayed the primary's change.
     std::vector<std::string> awaited_limits;
     // What users have set and PostgreSQL runs without, by name, and why.
     std::map<std::string, std::string> not_in_force;

@@ -62,7 +62,7 @@ Step await_replay(const Member& standby) {
 
 bool gains_from_change(const Member& standby, const Member& leader) {
     if (only_awaits_limits(standby)) return false;
-    // Patroni and earlier releases report no awaited limits, so the leader's state has to tell.
+    // Patroni and earlier releases report no awaited limits, so infer them from the leader's restart.
     return !must_restart_in_place(leader) || !std::ranges::all_of(standby.pending, lowers_shared_limit);
 }
 
@@ -222,7 +222,7 @@ Step change_leader(const Facts& facts, const Member& leader) {
     if (in_place) return change(leader, leader, facts);
     const Member* successor = successor_of_leader(facts);
     if (!successor) return wait("no standby can take over from {}", leader.name);
-    // Once promoted, it would force its higher limit on the other members.
+    // Once promoted, such a successor would force its higher limit on the other members.
     if (only_awaits_limits(*successor)) return await_replay(*successor);
     return {.action = Action::switchover,
             .text = fmt::format("switch over to {}, as {} has {}", successor->name, leader.name,
