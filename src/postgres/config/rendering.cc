@@ -15,6 +15,7 @@
 #include "postgres/config/parameters.h"
 #include "postgres/config/recovery_commands.h"
 #include "postgres/host/conf_file.h"
+#include "postgres/host/controldata.h"
 #include "postgres/sql/connection.h"
 
 namespace pgherd::postgres {
@@ -27,19 +28,18 @@ struct Controlled {
     std::string_view name;
     std::string_view initial;
     std::int64_t minimum;  // -1: no number
-    bool limits_standby;
 };
 constexpr std::array<Controlled, 10> kControlled{{
-    {"max_connections", "100", 25, true},
-    {"max_wal_senders", "10", 3, true},
-    {"max_replication_slots", "10", 4, false},
-    {"max_worker_processes", "8", 2, true},
-    {"max_prepared_transactions", "0", 0, true},
-    {"max_locks_per_transaction", "64", 32, true},
-    {"wal_level", "replica", -1, false},
-    {"track_commit_timestamp", "off", -1, false},
-    {"wal_log_hints", "on", -1, false},
-    {"hot_standby", "on", -1, false},
+    {"max_connections", "100", 25},
+    {"max_wal_senders", "10", 3},
+    {"max_replication_slots", "10", 4},
+    {"max_worker_processes", "8", 2},
+    {"max_prepared_transactions", "0", 0},
+    {"max_locks_per_transaction", "64", 32},
+    {"wal_level", "replica", -1},
+    {"track_commit_timestamp", "off", -1},
+    {"wal_log_hints", "on", -1},
+    {"hot_standby", "on", -1},
 }};
 // Also the same on all members, unless only the member's own file has it. It can change while the server
 // runs.
@@ -203,14 +203,8 @@ Parameters wanted_command_line(const RenderInput& input) {
 Parameters command_line(const RenderInput& input) {
     Parameters result = wanted_command_line(input);
     if (!(input.standby || input.restored) || !input.control) return result;
-    for (const auto& rule : kControlled) {
-        const auto limit = input.control->limits.find(std::string(rule.name));
-        if (!rule.limits_standby || limit == input.control->limits.end()) continue;
-        auto& value = result[std::string(rule.name)];
-        const auto wanted = parse_int(value);
-        const auto least = parse_int(limit->second);
-        if (wanted && least && *wanted < *least) value = limit->second;
-    }
+    for (const auto& [name, limit] : input.control->limits)
+        if (is_lower(result[name], limit)) result[name] = limit;
     return result;
 }
 

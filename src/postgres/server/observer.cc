@@ -6,6 +6,7 @@
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "postgres/config/rendering.h"
+#include "postgres/host/controldata.h"
 #include "postgres/host/datadir.h"
 #include "postgres/server/crash_watch.h"
 #include "postgres/wal/room.h"
@@ -26,11 +27,6 @@ bool same_value(const std::string& a, const std::string& b) {
         return iequals(text, "off") || iequals(text, "false") || iequals(text, "no") || text == "0";
     };
     return (on(a) && on(b)) || (off(a) && off(b));
-}
-
-bool is_less(const std::string& a, const std::string& b) {
-    const auto first = parse_int(a), second = parse_int(b);
-    return first && second && *first < *second;
 }
 
 // If so, the standby cannot have switched to one, and a failover need not wait for a replication session.
@@ -201,9 +197,9 @@ void Observer::add_pending_restarts(const ServerFacts& facts, PostgresState& sta
 asio::awaitable<void> Observer::find_awaited_limits(PostgresState& state) {
     for (const auto& [name, values] : state.pending_restart) {
         if (!control_.last() || !control_.last()->limits.contains(name)) continue;
-        if (!is_less(values.new_value, values.old_value)) continue;
+        if (!is_lower(values.new_value, values.old_value)) continue;
         const auto control = co_await control_.read();
-        if (control && control->limits.contains(name) && is_less(values.new_value, control->limits.at(name)))
+        if (control && control->limits.contains(name) && is_lower(values.new_value, control->limits.at(name)))
             state.awaited_limits.push_back(name);
     }
 }

@@ -9,6 +9,7 @@
 #include <fmt/ranges.h>
 
 #include "lib/base/text.h"
+#include "postgres/host/controldata.h"
 #include "postgres/host/server_processes.h"
 #include "postgres/server/hangup.h"
 
@@ -56,8 +57,7 @@ pid_t process_in(const Table& table, std::size_t row, std::string_view column) {
 bool is_too_low(const std::map<std::string, std::string>& settings, const ControlData& control) {
     return std::ranges::any_of(control.limits, [&](const auto& limit) {
         const auto present = settings.find(limit.first);
-        return present != settings.end() &&
-               parse_int(present->second).value_or(0) < parse_int(limit.second).value_or(0);
+        return present != settings.end() && is_lower(present->second, limit.second);
     });
 }
 
