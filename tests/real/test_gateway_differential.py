@@ -148,8 +148,9 @@ def disturbed(herd, seed, expected, connected, switched, differences):
                         print(differences[-1], flush=True)
                         return None
         except wire.ServerError as error:
-            assert error.sqlstate == "57P01", f"seed {seed}: {error}"
-            return re.search(r"The session (.*)", str(error))[1]
+            why = re.search(r"The session (.*)", str(error))
+            assert error.sqlstate == "57P01" and why, f"seed {seed}: {error}"
+            return why[1]
     return None
 
 
@@ -183,7 +184,8 @@ def one_switchover(reference, herd, seeds, differences):
 
 @pytest.mark.programs(postgres=soaks.versions("newest"))
 def test_each_answer_is_the_same_or_the_session_ends():
-    document = {"parameters": {"max_connections": AT_ONCE + 50}}
+    # With `enable_sort = off`, all sessions would compile their queries at once, and leave the agent no CPU to renew its lease.
+    document = {"parameters": {"max_connections": AT_ONCE + 50, "jit": "off"}}
     # The primary stops after `drain`, also if a busy machine has not read all sessions back by then. Speed is not the subject here.
     with cluster(gateway=False, **document) as reference, cluster(members=2, gateway={"drain": "30s"}, **document) as herd:
         for each in (reference, herd):
