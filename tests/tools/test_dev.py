@@ -10,6 +10,7 @@ from herdtest import paths
 
 pytestmark = pytest.mark.journey
 
+CLANG = next(filter(shutil.which, [*(f"clang++-{version}" for version in range(22, 41)), "clang++"]))
 PROJECT = """
 cmake_minimum_required(VERSION 4.4)
 set(CMAKE_CXX_COMPILER {compiler})
@@ -47,14 +48,13 @@ class Machine:
         os.utime(header, (1e9, 1e9))
         (self.root / "status").touch()
 
-    def checkout(self, name):
+    def checkout(self, name, compiler=CLANG):
         checkout = self.root / name
         for path in ("dev", "CMakePresets.json", "cmake/PgherdToolchain.cmake", "cmake/cached-compile", ".python-version",
                      "tools/requirements.txt", "tools/toolchain"):
             (checkout / path).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(pathlib.Path(paths.ROOT, path), checkout / path)
         (checkout / "tools/install").symlink_to(shutil.which("true"))
-        compiler = next(filter(shutil.which, [*(f"clang++-{version}" for version in range(22, 41)), "clang++"]))
         (checkout / "CMakeLists.txt").write_text(PROJECT.format(compiler=compiler, system=self.root / "include"))
         (checkout / "small.cc").write_text(PROGRAM)
         (checkout / "embedded").write_bytes(b"\0")
@@ -85,6 +85,20 @@ def test_the_cache_serves_another_checkout_after_the_first_is_gone(tmp_path):
     assert machine.build(second) == (["cache_miss"], 1)
 
 
+def test_a_file_that_is_edited_while_it_is_compiled_does_not_poison_the_cache(tmp_path):
+    machine, editing = Machine(tmp_path), tmp_path / "editing"
+    editing.write_text(f"""#!/bin/sh
+{CLANG} "$@" || exit
+case "$*" in *small.cc) printf '\\1' >../../embedded ;; esac
+""")
+    editing.chmod(0o755)
+    first, second = (machine.checkout(name, compiler=editing) for name in ("first", "second"))
+    assert machine.build(first)[1] == 0
+
+    shutil.copy(first / "embedded", second)
+    assert machine.build(second)[1] == 1
+
+
 def test_a_system_header_compiles_again_only_what_includes_it(tmp_path):
     machine = Machine(tmp_path)
     checkout = machine.checkout("checkout")
@@ -107,8 +121,7 @@ def test_a_checkout_that_was_copied_builds_its_own_sources(tmp_path):
 
 
 def test_gcc_is_refused_with_the_reason(tmp_path):
-    checkout = Machine(tmp_path).checkout("checkout")
-    (checkout / "CMakeLists.txt").write_text(PROJECT.format(compiler="g++", system=tmp_path))
+    checkout = Machine(tmp_path).checkout("checkout", compiler="g++")
     done = subprocess.run([checkout / "dev", "build"], capture_output=True, text=True, check=False)
     assert done.returncode == 1 and "GCC miscompiles coroutines" in " ".join(done.stderr.split()), done
 
