@@ -298,6 +298,7 @@ PostgresState Server::observe(bool guard_only) const {
     if (!disk_.upstream.none())
         out.primary_conninfo = fmt::format("user=replicator host={} port={} application_name='{}'",
                                            disk_.upstream.host, disk_.upstream.port, application_name());
+    out.primary_slot_name = disk_.upstream.slot;
     if (guard_only || hang_ == Hang::mute || process_ != Process::running) return out;
 
     out.in_recovery = recovery_;

@@ -3,6 +3,7 @@ import contextlib
 import json
 import pathlib
 import shutil
+import signal
 import subprocess
 import tempfile
 
@@ -107,6 +108,19 @@ def test_a_standby_cluster_of_two(clusters):
             wait_for("the remote cluster's rows", lambda m=member: m.sql("SELECT string_agg(n::text, ',' ORDER BY n) FROM t") == "1,3", 60)
         except AssertionError as error:
             raise AssertionError(f"{member.name}: {error}\n{ours.story()}") from None
+
+
+def test_a_new_agent_applies_a_slot_that_was_named_before_its_start(clusters):
+    remote, ours = clusters
+    for member in ours.members:
+        member.start()
+    leader = wait_for_roles(ours, remote["r"].port)
+    remote["r"].sql("SELECT pg_create_physical_replication_slot('ours')")
+    follower, brain = next(member for member in ours.members if member is not leader), leader.brain
+    processes.send(brain, signal.SIGSTOP)
+    assert follower.request("PATCH", "/config", {"standby_cluster": {"primary_slot_name": "ours"}})[0] == 200
+    processes.send(brain, signal.SIGKILL)
+    wait_for("the slot to be used", lambda: remote["r"].sql("SELECT active FROM pg_replication_slots WHERE slot_name = 'ours'") == "t")
 
 
 def test_the_stewards_of_a_standby_cluster_restart_its_members_for_a_parameter(clusters):

@@ -34,10 +34,8 @@ bool Agent::follows_as_it_should(const Member& member) const {
     const Upstream wanted = upstream(member.name);
     const bool qualified = conninfo.contains(fmt::format(
         "application_name='{}'", syncrep::qualified_name(state_.config.name, state_.config.scope)));
-    const bool other_slot =
-        pointed_to_ && pointed_to_->member == member.name && pointed_to_->slot != wanted.slot;
-    return encrypts_as_it_should(state_.config, member, conninfo) && !other_slot &&
-           qualified == !wanted.application_name.empty();
+    return encrypts_as_it_should(state_.config, member, conninfo) &&
+           state_.seen.pg.primary_slot_name == wanted.slot && qualified == !wanted.application_name.empty();
 }
 
 Upstream Agent::upstream(const MemberName& name) const {
@@ -98,7 +96,8 @@ std::optional<MemberName> Agent::following() const {
     if (!remote) return std::nullopt;
     // The leader of a standby cluster may still point to its predecessor, or to a former remote primary.
     const bool as_wanted = remote->host == host && std::to_string(remote->port) == port &&
-                           (!pointed_to_ || *pointed_to_ == upstream({}));
+                           (pointed_to_ ? *pointed_to_ == upstream({})
+                                        : state_.seen.pg.primary_slot_name == remote->primary_slot_name);
     return as_wanted ? std::nullopt : std::optional(MemberName(kSomebodyElse));
 }
 

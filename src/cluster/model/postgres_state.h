@@ -170,6 +170,7 @@ struct PostgresState {
     std::map<std::string, std::string> altered;  // by ALTER SYSTEM, which wins over the configuration
     bool standby_configured = false;             // standby.signal present
     std::string primary_conninfo;                // as configured, without the password
+    std::string primary_slot_name;
     std::vector<HistoryLine>
         timeline_history;      // of the current timeline, oldest first (pg_wal/<tli>.history)
     Timeline newest_timeline;  // the highest that has a history file here, also of other histories; 0 = none

@@ -212,10 +212,10 @@ Result<ServerFacts> read_observation(std::string_view text, PostgresState& state
     for_each(document, "slots", [&](const Json& row) { state.slots.push_back(slot_state(row)); });
     state.synchronous_standby_names = text_of(document, "synchronous_standby_names");
     state.primary_conninfo = text_of(document, "primary_conninfo");
+    state.primary_slot_name = text_of(document, "primary_slot_name");
     state.apply_delay = text_of(document, "apply_delay");
     state.offers_tls = flag_of(document, "ssl");
-    ServerFacts facts{.primary_slot_name = text_of(document, "primary_slot_name"),
-                      .restore_command = text_of(document, "restore_command"),
+    ServerFacts facts{.restore_command = text_of(document, "restore_command"),
                       .pending = map_of(document, "pending"),
                       .settings = map_of(document, "settings"),
                       .loaded = time_of(document, "loaded"),

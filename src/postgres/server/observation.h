@@ -36,7 +36,6 @@ struct StandbySender {
 
 // Facts that only this module needs.
 struct ServerFacts {
-    std::string primary_slot_name;
     std::string restore_command;
     std::map<std::string, std::string>
         pending;  // settings that wait for a restart, with their present values
