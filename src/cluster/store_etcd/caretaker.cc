@@ -24,6 +24,10 @@ std::string as_url_path(std::string_view key) {
     return path;
 }
 
+bool is_nospace(const Json& alarm) {
+    return alarm.is_object() && text_in(alarm.get_object(), "alarm") == "NOSPACE";
+}
+
 }  // namespace
 
 Caretaker::Caretaker(EventLoop& loop, const StoreConfig& config, Log& log)
@@ -82,17 +86,17 @@ void Caretaker::compact(std::int64_t revision) {
 // An alarm outlasts its cause, and a quiet cluster writes nothing that could be refused.
 void Caretaker::ask_for_alarms(std::string otherwise) {
     auto answered = [this, otherwise = std::move(otherwise)](Result<JsonObject> answer) {
-        const bool full = answer && std::ranges::any_of(list_in(*answer, "alarms"), [](const Json& alarm) {
-                              return alarm.is_object() && text_in(alarm.get_object(), "alarm") == "NOSPACE";
-                          });
-        tell(full
-                 ? fmt::format("The database of {} is full (alarm NOSPACE), so failover is not possible: {}.",
-                               gateway_.describe(), kMakeRoom)
-                 : otherwise);
+        const std::string alarmed =
+            fmt::format("The database of {} is full (alarm NOSPACE), so failover is not possible: {}.",
+                        gateway_.describe(), kMakeRoom);
+        const bool full =
+            answer ? std::ranges::any_of(list_in(*answer, "alarms"), is_nospace) : warning_ == alarmed;
+        tell(full ? alarmed : otherwise);
         if (!full) return;
         // `ctl status` reports a failure until the alarm is seen disarmed, so ask again soon.
         next_question_ = clock_.call_at(clock_.now() + kLookSoon, scope_.bind([this, otherwise] {
-            if (in_charge_()) ask_for_alarms(otherwise);
+            if (!in_charge_()) return tell("");
+            ask_for_alarms(otherwise);
         }));
     };
     gateway_.call("/maintenance/alarm", R"({"action":"GET"})", Repeat::reading, clock_.now() + kCareLimit,

@@ -68,24 +68,48 @@ TEST_F(EtcdStoreTest, GoesToTheEndpointThatWorks) {
     EXPECT_EQ((*caller_.load(*store))->records.at("config").value, "x");
 }
 
-// With so much room, the regular look would come after ten minutes.
-TEST_F(EtcdStoreTest, NoticesSoonThatAnAlarmWasDisarmed) {
+// A caretaker that has reported the alarm NOSPACE. With so much room, its next look comes after ten minutes.
+class EtcdAlarmTest : public EtcdStoreTest {
+  protected:
+    void SetUp() override {
+        EtcdStoreTest::SetUp();
+        if (IsSkipped()) return;
+        const StoreConfig config = etcd_.emplace().config();
+        ASSERT_TRUE(caller_.reachable(*open(config)));
+        alarm("ACTIVATE");
+        caretaker_.emplace(loop_, config, silence_);
+        caretaker_->start([this] { return in_charge_; },
+                          [this](std::string text) { warning_ = std::move(text); });
+        ASSERT_TRUE(run_until([&] { return warning_.contains("NOSPACE"); }));
+    }
+
+    void alarm(std::string_view action) {
+        post(*etcd_, "/v3/maintenance/alarm",
+             fmt::format(R"({{"action":"{}","alarm":"NOSPACE","memberID":"1"}})", action));
+    }
+
     struct : Log {
         void write(const LogEvent&) override {}
-    } log;
-    EtcdServer server;
-    ASSERT_TRUE(caller_.reachable(*open(server.config())));
-    const auto alarm = [&](std::string_view action) {
-        post(server, "/v3/maintenance/alarm",
-             fmt::format(R"({{"action":"{}","alarm":"NOSPACE","memberID":"1"}})", action));
-    };
-    alarm("ACTIVATE");
-    std::string warning;
-    etcd::Caretaker caretaker(loop_, server.config(), log);
-    caretaker.start([] { return true; }, [&](std::string text) { warning = std::move(text); });
-    ASSERT_TRUE(run_until([&] { return warning.contains("NOSPACE"); }));
+    } silence_;
+    std::optional<EtcdServer> etcd_;
+    bool in_charge_ = true;
+    std::string warning_;
+    std::optional<etcd::Caretaker> caretaker_;
+};
+
+TEST_F(EtcdAlarmTest, EndsSoonAfterItIsDisarmed) {
     alarm("DEACTIVATE");
-    EXPECT_TRUE(run_until([&] { return warning.empty(); }));
+    EXPECT_TRUE(run_until([&] { return warning_.empty(); }));
+}
+
+TEST_F(EtcdAlarmTest, IsLeftToTheNextLeader) {
+    in_charge_ = false;
+    EXPECT_TRUE(run_until([&] { return warning_.empty(); }));
+}
+
+TEST_F(EtcdAlarmTest, StandsWhileEtcdIsUnreachable) {
+    etcd_->stop();
+    EXPECT_FALSE(loop_.run_until([&] { return warning_.empty(); }, std::chrono::seconds(7)));
 }
 
 // The servers are separate clusters, so a value tells which of them is in use.
