@@ -55,6 +55,13 @@ bool only_awaits_limits(const Member& member) {
            });
 }
 
+// The leader already runs with a lower limit, which the standby has not replayed yet.
+bool lags_in_limits(const Member& standby, const Member& leader) {
+    return std::ranges::any_of(standby.awaited_limits, [&](const std::string& name) {
+        return standby.pending.contains(name) && !leader.pending.contains(name);
+    });
+}
+
 Step await_replay(const Member& standby) {
     return wait("{} has not replayed the primary's lower {} yet", standby.name,
                 join(standby.awaited_limits, ", "));
@@ -223,7 +230,7 @@ Step change_leader(const Facts& facts, const Member& leader) {
     const Member* successor = successor_of_leader(facts);
     if (!successor) return wait("no standby can take over from {}", leader.name);
     // Once promoted, such a successor would force its higher limit on the other members.
-    if (only_awaits_limits(*successor)) return await_replay(*successor);
+    if (lags_in_limits(*successor, leader)) return await_replay(*successor);
     return {.action = Action::switchover,
             .text = fmt::format("switch over to {}, as {} has {}", successor->name, leader.name,
                                 purpose_of(leader)),

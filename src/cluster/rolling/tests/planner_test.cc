@@ -138,6 +138,16 @@ TEST(Planner, DoesNotHandOverToAStandbyThatAwaitsALowerLimit) {
     const Step step =
         next_step(facts_in("a primary shared_buffers=1>2\nb max_connections=100>50 ~max_connections"));
     EXPECT_EQ(step.action, Step::Action::wait) << step.text;
+
+    Facts replacing = facts_in("a primary old-pod\nb max_connections=100>50 ~max_connections");
+    replacing.member("b").need = Need::nothing;
+    EXPECT_EQ(next_step(replacing).action, Step::Action::wait);
+}
+
+TEST(Planner, HandsOverIfTheLeaderHasNotLoweredTheLimitEither) {
+    const Step step = next_step(
+        facts_in("a primary old-pod max_connections=100>50\nb max_connections=100>50 ~max_connections"));
+    EXPECT_EQ(step.action, Step::Action::switchover) << step.text;
 }
 
 TEST(Planner, NamesTheLimitThatAStandbyClusterAwaitsFromItsSource) {
