@@ -2,11 +2,12 @@
 import contextlib
 import pathlib
 import shutil
+import signal
 import subprocess
 
 import pytest
 
-from herdtest import backed_up, programs, sites
+from herdtest import backed_up, processes, programs, sites
 from herdtest.cluster import Cluster
 from herdtest.local import pgherd
 from herdtest.sites import wait_in_step
@@ -88,6 +89,16 @@ def test_a_site_is_reached_at_the_address_that_it_names():
         paris.configure(pgherd__site__address=f"localhost:{ports['port']}", pgherd__site__api_port=ports["rest_port"])
         lyon.wait_reads("select sender_host from pg_stat_wal_receiver where status = 'streaming'", "localhost")
         wait_in_step(paris, lyon)
+
+
+def test_the_link_outlasts_a_restart_of_the_replica_sites_agent():
+    with sites.local_pair() as (paris, lyon):
+        paris.sql("create table t as select 1 as n")
+        leader = lyon.leader()
+        loaded = lyon.sql("select pg_conf_load_time()")
+        processes.send(lyon.brain(leader), signal.SIGKILL)
+        wait_for("the new agent's reload", lambda: lyon.sql("select pg_conf_load_time()") != loaded)
+        reconnect(paris, lyon, 2)
 
 
 def test_a_switchover_warns_about_logical_slots():

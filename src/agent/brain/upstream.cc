@@ -60,9 +60,10 @@ Upstream Agent::upstream(const MemberName& name) const {
     const Member* member = mirror_.view() ? mirror_.view()->member(name) : nullptr;
     if (!member) return {};
     Upstream wanted{name, member->host(), member->port(), "", member->tls.value_or(true)};
-    // A member that may not lead keeps slots only for those that always stream from it. Without a leader, a
-    // candidate fetches from a standby, which may not have made its slots yet.
-    const bool has_slot = (member->tags.may_lead() && !mirror_.view()->unlocked()) ||
+    // A member that may not lead keeps slots only for those that always stream from it. A candidate fetches
+    // from a standby, which may not have made its slots yet.
+    const bool is_candidate = mirror_.view()->unlocked() || led();
+    const bool has_slot = (member->tags.may_lead() && !is_candidate) ||
                           state_.config.tags.replicatefrom == name || mirror_.view()->led_by(name);
     if (config.use_slots && has_slot) wanted.slot = ha::slot_name(self);
     if (naming().qualifies_with(name))
@@ -94,10 +95,10 @@ std::optional<MemberName> Agent::following() const {
         return at_other_site ? std::nullopt : std::optional(MemberName(kSomebodyElse));
     }
     if (!remote) return std::nullopt;
-    // The leader of a standby cluster may still point to its predecessor, or to a former remote primary.
-    const bool as_wanted = remote->host == host && std::to_string(remote->port) == port &&
-                           (pointed_to_ ? *pointed_to_ == upstream({})
-                                        : state_.seen.pg.primary_slot_name == remote->primary_slot_name);
+    // The leader of a standby cluster may still point to its predecessor, or to a former remote primary. A
+    // new agent does not know which slot and TLS options are in use, so it sets them again.
+    const bool as_wanted =
+        remote->host == host && std::to_string(remote->port) == port && pointed_to_ == upstream({});
     return as_wanted ? std::nullopt : std::optional(MemberName(kSomebodyElse));
 }
 
