@@ -270,7 +270,7 @@ constexpr Rule kUpkeep[] = {
      [](const Facts&, Decision& d) { act(d, CopySlots{}); }},
 
     {"config-changed", "Settings have changed. PostgreSQL reloads them.", "Patroni: reload_config", false,
-     [](const Facts& f) { return f.seen.asked.to_reload && f.seen.pg.running(); },
+     [](const Facts& f) { return f.seen.asked.to_reload && f.seen.pg.running() && f.store_read; },
      [](const Facts&, Decision& d) { act(d, Reload{}); }},
 };
 
