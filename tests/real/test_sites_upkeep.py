@@ -93,12 +93,12 @@ def test_a_site_is_reached_at_the_address_that_it_names():
 
 def test_the_link_outlasts_a_restart_of_the_replica_sites_agent():
     with sites.local_pair() as (paris, lyon):
-        paris.sql("create table t as select 1 as n")
-        leader = lyon.leader()
-        loaded = lyon.sql("select pg_conf_load_time()")
-        processes.send(lyon.brain(leader), signal.SIGKILL)
+        loaded, receiver = lyon.sql("select pg_conf_load_time()"), lyon.sql("select pid from pg_stat_wal_receiver")
+        processes.send(lyon.brain(lyon.leader()), signal.SIGKILL)
         wait_for("the new agent's reload", lambda: lyon.sql("select pg_conf_load_time()") != loaded)
-        reconnect(paris, lyon, 2)
+        paris.sql("create table t as select 1 as n")
+        lyon.wait_reads(ROWS, "1")
+        assert lyon.sql("select pid from pg_stat_wal_receiver") == receiver
 
 
 def test_a_switchover_warns_about_logical_slots():

@@ -96,7 +96,7 @@ std::optional<MemberName> Agent::following() const {
     }
     if (!remote) return std::nullopt;
     // The leader of a standby cluster may still point to its predecessor, or to a former remote primary. A
-    // new agent does not know which slot and TLS options are in use, so it sets them again.
+    // new agent may have missed a change of the slot or the TLS options, so it sets them again.
     const bool as_wanted =
         remote->host == host && std::to_string(remote->port) == port && pointed_to_ == upstream({});
     return as_wanted ? std::nullopt : std::optional(MemberName(kSomebodyElse));

@@ -34,6 +34,11 @@ Async<void> Reloader::learn_upstream() {
             static_cast<std::uint16_t>(parse_uint(port->second).value_or(kDefaultPostgresPort));
     if (const auto name = upstream.find("application_name"); name != upstream.end())
         spec.upstream.application_name = name->second;
+    // The link to the other site has its own TLS options, which are not in this member's configuration.
+    const auto& site = settings_.dynamic().site;
+    if (site && site->server.host == spec.upstream.host && site->server.port == spec.upstream.port)
+        for (const char* key : {"sslmode", "sslrootcert"})
+            spec.upstream.options[key] = upstream.contains(key) ? upstream.at(key) : "";
     configuration_.set_spec(std::move(spec));
     co_return Status{};
 }
