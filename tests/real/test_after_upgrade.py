@@ -292,4 +292,4 @@ def test_a_pgbackrest_that_is_too_old_for_an_upgrade_is_named_on_every_member(re
         for name in herd.ports:
             herd.leader = lambda name=name: name
             obstacles = wait_for("the outlook", lambda: herd.duty().get("upgrade_to"))
-            assert list(obstacles) == ["16", "17", "18"] and "2.45 is too old for PostgreSQL 17" in obstacles["17"]
+            assert list(obstacles) == ["16", "17", "18", "19"] and "2.45 is too old for PostgreSQL 17" in obstacles["17"]
