@@ -22,6 +22,7 @@ link set tap0 master wire up
 # The network leads nowhere, so root needs no password.
 _SSH = ("ssh", "-F", "none", "-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null", "-oLogLevel=error", "-oConnectTimeout=20",
         "-oServerAliveInterval=5")
+_SSH_FAILED = 255
 
 
 class VirtualMachine(Machine):
@@ -30,7 +31,8 @@ class VirtualMachine(Machine):
     def journal(self, unit: str = "pgherd", lines: int | None = None) -> str:
         if not self.is_on():
             return self.console()
-        return self.run(f"journalctl --unit='{unit}' --lines={lines or 'all'} --output=short-precise", check=False).stdout
+        done = self.run(f"journalctl --unit='{unit}' --lines={lines or 'all'} --output=short-precise", check=False)
+        return self.console() if done.returncode == _SSH_FAILED else done.stdout
 
     def power_on(self) -> None:
         assert not self.is_on(), f"{self} is on already"
