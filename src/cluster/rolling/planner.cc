@@ -1,7 +1,6 @@
 #include "cluster/rolling/planner.h"
 
 #include <algorithm>
-#include <array>
 #include <optional>
 #include <ranges>
 #include <tuple>
@@ -10,17 +9,13 @@
 
 #include "cluster/model/damaged.h"
 #include "cluster/model/server_version.h"
+#include "cluster/model/shared_limits.h"
 #include "lib/base/text.h"
 
 namespace pgherd::rolling {
 namespace {
 
 using Action = Step::Action;
-
-// A standby cannot have less of these than its primary.
-constexpr auto kSharedLimits =
-    std::to_array<std::string_view>({"max_connections", "max_worker_processes", "max_wal_senders",
-                                     "max_prepared_transactions", "max_locks_per_transaction"});
 
 template <class... Arguments>
 Step wait(fmt::format_string<Arguments...> text, Arguments&&... arguments) {
@@ -39,8 +34,7 @@ bool needs_change(const Member& member) {
 
 bool lowers_shared_limit(const api::PendingRestart::value_type& pending) {
     const auto& [name, values] = pending;
-    return std::ranges::count(kSharedLimits, name) > 0 &&
-           parse_int(values.new_value).value_or(0) < parse_int(values.old_value).value_or(0);
+    return std::ranges::contains(kSharedLimits, name) && is_lower(values.new_value, values.old_value);
 }
 
 // A lower limit has to reach the primary before any standby can take it, so a switchover would gain nothing.

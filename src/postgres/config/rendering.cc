@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/model/shared_limits.h"
 #include "cluster/spec/access.h"
 #include "cluster/spec/client_rules.h"
 #include "cluster/spec/default_hba.h"
@@ -15,7 +16,6 @@
 #include "postgres/config/parameters.h"
 #include "postgres/config/recovery_commands.h"
 #include "postgres/host/conf_file.h"
-#include "postgres/host/controldata.h"
 #include "postgres/sql/connection.h"
 
 namespace pgherd::postgres {

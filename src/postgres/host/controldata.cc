@@ -103,11 +103,6 @@ Result<ControlData> parse_controldata(std::string_view text) {
     return data;
 }
 
-bool is_lower(std::string_view value, std::string_view limit) {
-    const auto first = parse_int(value), second = parse_int(limit);
-    return first && second && *first < *second;
-}
-
 Async<ControlData> read_controldata(const Identity& identity, const Binaries& programs, std::string directory,
                                     Duration timeout, std::vector<std::string> environment) {
     environment.insert(environment.end(), {"LC_ALL=C", "LANGUAGE=C"});

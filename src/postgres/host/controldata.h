@@ -20,8 +20,6 @@ Async<ControlData> read_controldata(const Identity& identity, const Binaries& pr
                                     std::vector<std::string> environment = {});
 // Parses the output of pg_controldata under LC_ALL=C.
 Result<ControlData> parse_controldata(std::string_view text);
-// Compares two values of a limit such as max_connections. False if either is not a number.
-bool is_lower(std::string_view value, std::string_view limit);
 
 // The state alone, from the file itself, for those who ask every few milliseconds. Nothing: it cannot be
 // read.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/model/shared_limits.h"
 #include "lib/base/files.h"
 #include "lib/base/text.h"
 #include "postgres/config/rendering.h"

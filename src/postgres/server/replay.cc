@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "cluster/model/shared_limits.h"
 #include "lib/base/text.h"
 #include "postgres/host/controldata.h"
 #include "postgres/host/server_processes.h"
