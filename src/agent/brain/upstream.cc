@@ -89,16 +89,12 @@ std::optional<MemberName> Agent::following() const {
         for (const auto& [name, member] : mirror_.view()->members)
             if (member.host() == host && std::to_string(member.port()) == port)
                 return follows_as_it_should(member) ? name : MemberName(kSomebodyElse);
-    if (const auto& site = state_.seen.config.site; site && !remote) {
-        const bool at_other_site = site->server.host == host && std::to_string(site->server.port) == port &&
-                                   pointed_to_ == upstream(ha::other_site());
-        return at_other_site ? std::nullopt : std::optional(MemberName(kSomebodyElse));
-    }
-    if (!remote) return std::nullopt;
-    // The leader of a standby cluster may still point to its predecessor, or to a former remote primary. A
-    // new agent may have missed a change of the slot or the TLS options, so it sets them again.
+    if (!remote && !state_.seen.config.site) return std::nullopt;
+    // A leader may still point to its predecessor, or to a former source. A new agent may have missed a
+    // change of the slot or the TLS options, so it sets them again.
+    const Upstream wanted = upstream(remote ? MemberName() : ha::other_site());
     const bool as_wanted =
-        remote->host == host && std::to_string(remote->port) == port && pointed_to_ == upstream({});
+        wanted.host == host && std::to_string(wanted.port) == port && pointed_to_ == wanted;
     return as_wanted ? std::nullopt : std::optional(MemberName(kSomebodyElse));
 }
 
