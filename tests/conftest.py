@@ -9,7 +9,7 @@ import pytest
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
-from herdtest import backed_up, imports, paths, privileges, programs, soaks  # noqa: E402
+from herdtest import backed_up, booted, imports, paths, privileges, programs, soaks  # noqa: E402
 from herdtest.cluster import Cluster  # noqa: E402
 from herdtest.local import LocalHerd  # noqa: E402
 
@@ -70,6 +70,7 @@ def pytest_runtest_makereport():
     report = (yield).get_result()
     if report.failed:
         report.sections += [(f"logs of {herd.directory}", herd.story()) for herd in (*LocalHerd.in_use, *Cluster.in_use)]
+        report.sections += [("journals", site.story()) for site in booted.Site.in_use]
 
 
 def pytest_sessionfinish(session):

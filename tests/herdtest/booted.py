@@ -20,6 +20,7 @@ import uuid
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import ClassVar
 
 from . import booted_root, cache, cgroups, fresh_debian, paths, privileges, processes
 from .etcd import Etcd
@@ -216,6 +217,8 @@ def on_each[T](machines: Iterable[Machine], action: Callable[[Machine], T]) -> l
 
 
 class Site:
+    in_use: ClassVar[set[Site]] = set()  # conftest.py adds their journals to the report of a failed test
+
     def __init__(self, folder: Path, cleanup: contextlib.ExitStack, system: Path, ipv6: bool) -> None:
         self.folder, self._system = folder, system
         self.machines: dict[str, Machine] = {}
@@ -256,9 +259,9 @@ class Site:
             raise CommandFailed(f"{statement}\n{done.stderr}")
         return done.stdout.strip()
 
-    def show_journals(self) -> None:
-        for machine in self.machines.values():
-            print(f"--- the journal of {machine}\n{machine.journal('pgherd*', lines=60)}")
+    def story(self) -> str:
+        """The end of each machine's journal."""
+        return "\n".join(f"--- the journal of {machine}\n{machine.journal('pgherd*', lines=60)}" for machine in self.machines.values())
 
 
 @contextlib.contextmanager
@@ -271,13 +274,13 @@ def site(on_disk: bool = False, system: Callable[[], Path] = booted_root.root, i
             sh("mount", "-t", "tmpfs", "-o", "mode=700", "tmpfs", folder)
             cleanup.callback(sh, "umount", "--lazy", folder)
         made = Site(Path(folder), cleanup, system(), ipv6)
+        Site.in_use.add(made)
+        cleanup.callback(Site.in_use.remove, made)
         try:
             yield made
         except BaseException:
-            made.show_journals()
+            print(made.story())
             raise
-        if "PYTEST_CURRENT_TEST" in os.environ:  # a fixture does not learn of a failure, and pytest shows this only after one
-            made.show_journals()
 
 
 def main(arguments: list[str]) -> int:
