@@ -39,14 +39,16 @@ def test_init_and_join_set_up_the_etcd_of_debian_13_on_ipv6_alone():
 
 @pytest.fixture(scope="module")
 def cluster():
-    """db1 is the virtual machine. It is too slow to be a voter, or to be promoted in time while poolers and exporters connect."""
+    """db1 is the virtual machine. It is too slow to be a voter, or to be promoted in time while poolers and exporters connect.
+
+    A quorum failover need not wait for the watchdog, and may begin whenever db1 is slow to answer."""
     with booted.site(on_disk=True, system=booted_root.debian_13) as site:
         made, etcd = joined.Cluster(site), site.make_etcd()
         etcd.start()
         [db1] = site.boot("db1", kind=VirtualMachine)
         db1.install()
         db2, db3 = made.boot("db2", "db3")
-        made.init(db2, f"--etcd {etcd.endpoint}", pooler=False, monitoring=False)
+        made.init(db2, f"--etcd {etcd.endpoint}", pooler=False, monitoring=False, failover="lease")
         made.join(db3, db1)
         made.wait_healthy()
         yield made
