@@ -121,6 +121,9 @@ class Reference {
         Reference inner(out_, fmt::format("{}{}.", path_, key));
         form(inner, field);
     }
+    void operator()(std::string_view key, RepositoryWish&, std::string_view meaning) {
+        line(key, "", fmt::format("{} It has the keys of `backup.repositories.NAME`.", meaning));
+    }
     template <class Entry>
         requires(!std::same_as<Entry, std::string>)
     void operator()(std::string_view key, std::map<std::string, Entry>&, std::string_view meaning) {

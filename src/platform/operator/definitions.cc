@@ -53,8 +53,13 @@ void add_rows(const JsonObject& schema, const std::string& path, std::string& ta
         add_rows(*entry, path + "NAME.", table);
     for (const auto& [key, value] : object_or_empty(schema, "properties")) {
         const std::string name = path + std::string(key);
-        if (const std::string text = text_in(value.get_object(), "description"); !text.empty())
-            table += fmt::format("| `{}` | {} |\n", name, text);
+        const std::string text = text_in(value.get_object(), "description");
+        if (name == "backup.origin.repository") {
+            table +=
+                fmt::format("| `{}` | {} It has the keys of `backup.repositories.NAME`. |\n", name, text);
+            continue;
+        }
+        if (!text.empty()) table += fmt::format("| `{}` | {} |\n", name, text);
         add_rows(value.get_object(), name + ".", table);
     }
 }
