@@ -248,9 +248,11 @@ void Publisher::publish(AgentState& state, const std::map<std::string, Lsn>& slo
     const auto& leader = state.seen.cluster->leader;
     if (leader && leader->name != state.config.name) listed_ = false;
     const bool in_office = state.standby_cluster() ? state.seen.pg.standby() : state.seen.pg.primary();
+    if (state.seen.doubt) status_lost_ = true;
     if (!state.leads() || !in_office || state.seen.doubt) return;
     // The position of a primary with other WAL would erase the evidence of what it lacks.
-    if (positions_due && state.decision.memory.wal.trusted()) publish_status(state, slots);
+    if (state.decision.memory.wal.trusted() && (std::exchange(status_lost_, false) || positions_due))
+        publish_status(state, slots);
     if (!state.seen.pg.primary()) return;
     publish_history(state);
     publish_failsafe(state);
