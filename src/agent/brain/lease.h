@@ -64,8 +64,10 @@ class Lease {
 
     LeaseId id() const { return id_; }
     // The store has another history now, whose revisions have nothing to do with the former ones.
-    // A lock that was asked for before counts as won on the oldest news.
+    // A lock that was asked for before counts as won on the oldest news. The lease may be gone, so it is
+    // renewed at once.
     void forget_revisions() {
+        last_sent_ = Instant{};
         taken_ = free_ = released_ = Revision();
         picture_ = Revision(1);
     }

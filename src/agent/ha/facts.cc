@@ -117,6 +117,9 @@ void derive_synchronous(Facts& f) {
     if (f.standby) f.before_promotion = syncrep::before_promotion(input);
     // A primary that may lack commits must not remove the standbys that have them from the set.
     if (!f.seen.pg.primary() || !f.memory.wal.trusted()) return;
+    // A store that has lost its records has lost those of the standbys too, and they need new leases first.
+    const bool lately_lost = f.memory.doubted_at && f.now < *f.memory.doubted_at + f.seen.config.ttl;
+    if (lately_lost && syncrep::has_voter_without_record(input)) return;
     f.synchronous_step = syncrep::next_step(input);
     f.impersonated = syncrep::impersonated(input);
 }

@@ -157,6 +157,7 @@ void note_vacancy(Facts& f) {
 void note_lock(Facts& f) {
     Memory& m = f.memory;
     if (f.view.initialize) m.seen_initialized = true;
+    if (f.seen.doubt) m.doubted_at = f.now;
     // With a new leader the histories must be compared again. A failed rewind stays failed, unless PostgreSQL
     // runs: then the rewind has not touched the data, and may succeed with another leader.
     const bool leads_standbys = f.standby_cluster && f.lock_recorded;

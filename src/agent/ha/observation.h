@@ -388,6 +388,7 @@ struct Memory {
     // When the operation in progress began, the lock was free, or the store was unreachable or had lost
     // records.
     bool operation_lacked_leader = false;
+    std::optional<Instant> doubted_at;    // when the store was last in doubt
     Revision leadership;                  // the revision of the leader record when it was last seen …
     Instant leader_since;                 // … and since when it is that one
     std::optional<Instant> missed_since;  // this member could replace the leader, and does not hear it …
