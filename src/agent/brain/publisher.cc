@@ -62,6 +62,13 @@ std::optional<Acknowledged> acknowledged_so_far(const ClusterView& view, const P
     return position.transform([&](WalPosition at) { return Acknowledged{*pg.system_id, at}; });
 }
 
+// Without a position on the primary's timeline, the store cannot reveal that it has lost WAL there.
+bool lacks_acknowledged(const ClusterView& view, const PostgresState& pg) {
+    const auto now = acknowledged_so_far(view, pg);
+    const auto& stored = view.status.acknowledged;
+    return now && (!stored || stored->position.timeline != now->position.timeline);
+}
+
 MemberState member_state(const ha::Observation& seen) {
     if (seen.running) switch (seen.running->operation) {
             case ha::Operation::bootstrap: return MemberState::initdb;
@@ -248,11 +255,10 @@ void Publisher::publish(AgentState& state, const std::map<std::string, Lsn>& slo
     const auto& leader = state.seen.cluster->leader;
     if (leader && leader->name != state.config.name) listed_ = false;
     const bool in_office = state.standby_cluster() ? state.seen.pg.standby() : state.seen.pg.primary();
-    if (state.seen.doubt) status_lost_ = true;
     if (!state.leads() || !in_office || state.seen.doubt) return;
     // The position of a primary with other WAL would erase the evidence of what it lacks.
-    if (state.decision.memory.wal.trusted() && (std::exchange(status_lost_, false) || positions_due))
-        publish_status(state, slots);
+    const bool status_due = positions_due || lacks_acknowledged(*mirror_.view(), state.seen.pg);
+    if (status_due && state.decision.memory.wal.trusted()) publish_status(state, slots);
     if (!state.seen.pg.primary()) return;
     publish_history(state);
     publish_failsafe(state);

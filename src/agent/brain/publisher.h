@@ -54,8 +54,6 @@ class Publisher {
     Instant positions_written_;
     PositionPace member_pace_;
     PositionPace status_pace_;
-    // A lost `status` is rewritten at once, because without it a loss of WAL can go unnoticed.
-    bool status_lost_ = false;
     std::string list_;  // the failsafe list that the store has confirmed; empty: not known
     bool listed_ = false;
 };

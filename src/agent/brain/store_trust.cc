@@ -17,6 +17,11 @@ constexpr std::array kRecordsOfALeader{"leader",   "sync",   "timeline", "failov
                                        "failsafe", "status", "upgrade"};
 constexpr Duration kRepairLimit = std::chrono::seconds(2);
 
+bool falls_short(const std::optional<Acknowledged>& stored, const std::optional<Acknowledged>& known) {
+    return known &&
+           (!stored || (stored->system_id == known->system_id && stored->position < known->position));
+}
+
 }  // namespace
 
 StoreTrust::StoreTrust(const AgentConfig& config, const DynamicConfig& dynamic, KeptRecollection& kept,
@@ -107,6 +112,8 @@ StoreTrust::View StoreTrust::vet(View stored, bool new_history) {
     stored_ = std::move(stored);
     judge(era_before, new_history);
     const bool doubts = lost_in_ || (marked() && !led_by_another_program());
+    if (!falls_short(stored_->status.acknowledged, acknowledged_) || (!doubts && stored_->sync.empty()))
+        acknowledged_ = stored_->status.acknowledged;
     // Only the end of a doubt leads into the next era with the same revisions.
     const bool ends = doubted && !doubts && stored_->era.number == era_before + 1;
     if (new_history || (doubts && !doubted) || (stored_->era.number != era_before && !ends)) on_break_();
@@ -140,6 +147,7 @@ StoreTrust::View StoreTrust::without_old_records() const {
     if (view->upgrade && is_old(view->upgrade->modified)) view->upgrade.reset();
     view->failsafe.clear();
     view->status = {};
+    view->status.acknowledged = acknowledged_;
     view->sync = known.sync;
     view->sync.modified = stored_->sync.modified;
     view->claim = known.claim;
@@ -165,6 +173,7 @@ void StoreTrust::step(std::optional<SystemId> data, std::optional<SystemId> supe
     check_rumour();
     if (doubted_since_) return sweep();
     if (marked()) return end_doubt();
+    if (stored_->led_by(config_.name)) restore_acknowledged();
     recall_store();
 }
 
@@ -214,6 +223,7 @@ void StoreTrust::replace(const std::string& key, std::optional<std::string> valu
 
 void StoreTrust::sweep() {
     if (lost_in_) return replace("era", write_era({*lost_in_ + 1, true, system_id(), {}}));
+    restore_acknowledged();
     for (const char* key : kRecordsOfALeader)
         if (const Record* record = mirror_.record(key); record && is_old(record->modified))
             replace(key, std::nullopt);
@@ -223,6 +233,18 @@ bool StoreTrust::is_rewritten(const std::string& key, std::optional<std::string>
     const Record* record = mirror_.record(key);
     if (record ? record->value == value : !value) return true;
     replace(key, std::move(value));
+    return false;
+}
+
+// An old `status` is replaced, but what it shows as acknowledged stays true, and may be the only evidence of
+// a loss of WAL. Returns true once the store shows it.
+bool StoreTrust::restore_acknowledged() {
+    const Record* record = mirror_.record("status");
+    const bool is_swept = acknowledged_ && doubted_since_ && record && is_old(record->modified);
+    if (!is_swept && !falls_short(stored_->status.acknowledged, acknowledged_)) return true;
+    StatusRecord status = mirror_.view()->status;
+    status.acknowledged = acknowledged_;
+    replace("status", write_status(status));
     return false;
 }
 
@@ -244,7 +266,8 @@ void StoreTrust::put_right(const std::string& config, const ha::PutStoreRight& h
     const auto when = [](bool wanted, std::string text) {
         return wanted ? std::optional(std::move(text)) : std::nullopt;
     };
-    if (has_upgrade_record() && is_rewritten("initialize", std::to_string(system_id().value())) &&
+    if (restore_acknowledged() && has_upgrade_record() &&
+        is_rewritten("initialize", std::to_string(system_id().value())) &&
         is_rewritten("timeline", when(claim.timeline.value > 1, write_timeline(claim))) &&
         is_rewritten("sync", when(!sync.empty(), write_sync(sync))))
         end_doubt();

@@ -57,6 +57,7 @@ class StoreTrust {
     void check_rumour();
     void recall_store();
     void sweep();
+    bool restore_acknowledged();
     bool has_upgrade_record();
     bool is_rewritten(const std::string& key, std::optional<std::string> value);
     void replace(const std::string& key, std::optional<std::string> value);
@@ -73,6 +74,7 @@ class StoreTrust {
     std::optional<SystemId> data_;
     std::optional<SystemId> superseded_;
     Recollection upgraded_;  // `kept_` as it applies to upgraded data, until the store names that data
+    std::optional<Acknowledged> acknowledged_;  // the highest that the store has shown
     Recollection heard_;
     Recollection rumour_;  // heard, but the copy of the store may merely lag
     Instant rumour_since_;
