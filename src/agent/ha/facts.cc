@@ -99,16 +99,30 @@ void derive_recovery(Facts& f) {
     }
 }
 
+// A store that has lost its records has lost those of the voters too. Each gets one ttl to write it again,
+// and remains in the synchronous set if it streams meanwhile.
+std::optional<std::map<MemberName, Member>> with_lost_voters(const Facts& f) {
+    if (!f.memory.doubted_at || f.now >= *f.memory.doubted_at + f.seen.config.ttl) return std::nullopt;
+    auto members = f.view.members;
+    for (const MemberName& name : f.view.sync.standbys)
+        if (const auto [voter, was_missing] = members.try_emplace(name); was_missing) {
+            voter->second.name = name;
+            voter->second.state = MemberState::running;
+        }
+    return members;
+}
+
 }  // namespace
 
 void derive_synchronous(Facts& f) {
     if (!f.lock_held || f.standby_cluster || f.seen.doubt) return;
+    const auto completed = with_lost_voters(f);
     auto configured = f.seen.config.parameters.find("synchronous_standby_names");
     syncrep::Input input{.self = f.self(),
                          .config = &f.seen.config,
                          .record = &f.view.sync,
                          .record_uncertain = f.seen.sync_uncertain,
-                         .members = &f.view.members,
+                         .members = completed ? &*completed : &f.view.members,
                          .pg = &f.seen.pg,
                          .noted_lsn = f.seen.sync_noted_lsn,
                          .user_names = configured == f.seen.config.parameters.end() ? "" : configured->second,
@@ -117,9 +131,6 @@ void derive_synchronous(Facts& f) {
     if (f.standby) f.before_promotion = syncrep::before_promotion(input);
     // A primary that may lack commits must not remove the standbys that have them from the set.
     if (!f.seen.pg.primary() || !f.memory.wal.trusted()) return;
-    // A store that has lost its records has lost those of the standbys too, and they need new leases first.
-    const bool lately_lost = f.memory.doubted_at && f.now < *f.memory.doubted_at + f.seen.config.ttl;
-    if (lately_lost && syncrep::has_voter_without_record(input)) return;
     f.synchronous_step = syncrep::next_step(input);
     f.impersonated = syncrep::impersonated(input);
 }

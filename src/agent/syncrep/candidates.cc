@@ -92,13 +92,6 @@ std::vector<MemberName> impersonated(const Input& input) {
     return found;
 }
 
-bool has_voter_without_record(const Input& input) {
-    return std::ranges::any_of(input.record->standbys, [&](const MemberName& name) {
-        return !input.members->contains(name) &&
-               std::ranges::any_of(rows_of(input, name), &ReplicationRow::streams);
-    });
-}
-
 std::vector<Candidate> candidates(const Input& input) {
     std::vector<Candidate> found;
     for (const auto& [name, member] : *input.members) {

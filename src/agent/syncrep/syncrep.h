@@ -77,9 +77,6 @@ SyncRecord taken_over(SyncRecord record, const MemberName& self, const DynamicCo
 // Members under whose name somebody else receives WAL, too. They cannot be synchronous meanwhile.
 std::vector<MemberName> impersonated(const Input& input);
 
-// Whether a standby of the set streams, but has no record in the store. The next step would remove it.
-bool has_voter_without_record(const Input& input);
-
 // The end of a record up to which this primary has acknowledged commits; nothing if it cannot be told now.
 std::optional<WalPosition> acknowledged_position(const PostgresState& pg);
 
