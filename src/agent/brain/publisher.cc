@@ -62,11 +62,13 @@ std::optional<Acknowledged> acknowledged_so_far(const ClusterView& view, const P
     return position.transform([&](WalPosition at) { return Acknowledged{*pg.system_id, at}; });
 }
 
-// Without a position on the primary's timeline, the store cannot reveal that it has lost WAL there.
-bool lacks_acknowledged(const ClusterView& view, const PostgresState& pg) {
+// Elections go by these positions, so the first ones are not delayed.
+bool lacks_positions(const ClusterView& view, const PostgresState& pg) {
+    if (!view.status.optime) return true;
     const auto now = acknowledged_so_far(view, pg);
     const auto& stored = view.status.acknowledged;
-    return now && (!stored || stored->position.timeline != now->position.timeline);
+    return now && (!stored || stored->system_id != now->system_id ||
+                   stored->position.timeline != now->position.timeline);
 }
 
 MemberState member_state(const ha::Observation& seen) {
@@ -257,7 +259,7 @@ void Publisher::publish(AgentState& state, const std::map<std::string, Lsn>& slo
     const bool in_office = state.standby_cluster() ? state.seen.pg.standby() : state.seen.pg.primary();
     if (!state.leads() || !in_office || state.seen.doubt) return;
     // The position of a primary with other WAL would erase the evidence of what it lacks.
-    const bool status_due = positions_due || lacks_acknowledged(*mirror_.view(), state.seen.pg);
+    const bool status_due = positions_due || lacks_positions(*mirror_.view(), state.seen.pg);
     if (status_due && state.decision.memory.wal.trusted()) publish_status(state, slots);
     if (!state.seen.pg.primary()) return;
     publish_history(state);

@@ -162,7 +162,8 @@ std::map<std::string, Lsn> SlotKeeper::positions() const {
 
 // True: the store has them already.
 bool SlotKeeper::publish_logical_slots(bool only_new) {
-    if (!has_logical_slots(state_.seen.config) || !state_.leads() || !mirror_.ok()) return true;
+    if (!has_logical_slots(state_.seen.config) || !state_.leads() || !mirror_.ok() || state_.seen.doubt)
+        return true;
     const StatusRecord& stored = mirror_.view()->status;
     StatusRecord status = stored;
     for (const auto& [name, position] : positions())

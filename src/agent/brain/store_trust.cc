@@ -112,7 +112,9 @@ StoreTrust::View StoreTrust::vet(View stored, bool new_history) {
     stored_ = std::move(stored);
     judge(era_before, new_history);
     const bool doubts = lost_in_ || (marked() && !led_by_another_program());
-    if (!falls_short(stored_->status.acknowledged, acknowledged_) || (!doubts && stored_->sync.empty()))
+    const bool is_obsolete = !doubts && acknowledged_ &&
+                             (stored_->sync.empty() || stored_->initialize != acknowledged_->system_id);
+    if (is_obsolete || !falls_short(stored_->status.acknowledged, acknowledged_))
         acknowledged_ = stored_->status.acknowledged;
     // Only the end of a doubt leads into the next era with the same revisions.
     const bool ends = doubted && !doubts && stored_->era.number == era_before + 1;

@@ -65,7 +65,8 @@ std::map<std::string, Lsn> wanted_slots(const SlotInput& input) {
         // For the day when this member leads. Until then only the leader knows which WAL is needed.
         const auto found = published.find(slot);
         Lsn at = input.leads || found == published.end() ? reached : std::max(found->second, reached);
-        if (input.leads || at.valid()) wanted[slot] = at;
+        // While the store has lost the leader's positions, the copies are left as they are.
+        if (input.leads || at.valid() || !input.cluster->status.optime) wanted[slot] = at;
     };
     const bool for_all = input.leads || input.may_lead;
     for (const auto& [name, member] : input.cluster->members) {

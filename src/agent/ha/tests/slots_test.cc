@@ -12,6 +12,7 @@ class WantedSlots : public ::testing::Test {
   protected:
     WantedSlots() {
         for (const char* name : {"a", "b", "c"}) cluster_.members[MemberName(name)].name = MemberName(name);
+        cluster_.status.optime = Lsn{0x9000};
     }
     Member& member(const char* name) { return cluster_.members[MemberName(name)]; }
     Slots on(const char* self, bool leads) {
@@ -42,6 +43,11 @@ TEST_F(WantedSlots, AStandbyKeepsTheOthersWhereTheLeaderHasPublishedThem) {
     EXPECT_EQ(on("b", false), (Slots{{"c", Lsn{0x5000}}}));
     member("b").tags.nofailover = true;
     EXPECT_EQ(on("b", false), Slots()) << "it will never lead";
+}
+
+TEST_F(WantedSlots, AStandbyKeepsItsCopiesWhileTheStoreHasLostThePositions) {
+    cluster_.status = {};
+    EXPECT_EQ(on("b", false), (Slots{{"a", Lsn{}}, {"c", Lsn{}}}));
 }
 
 // The leader knows nothing of that slot, and the member could never stream without.
