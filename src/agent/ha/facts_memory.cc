@@ -113,6 +113,7 @@ void note_role(Facts& f) {
     if (f.lock_recorded || ((f.down || f.standby) && f.registered) || (f.another_leads && !f.wrong_system))
         m.bootstrapping = false;
     if (f.primary) m.failed_starts = 0;
+    m.starting_since = f.starting ? std::optional(m.starting_since.value_or(f.now)) : std::nullopt;
     if (f.paused)
         m.led = f.may_write && f.lock_held;
     else

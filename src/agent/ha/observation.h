@@ -366,7 +366,8 @@ struct Memory {
     bool bootstrapping = false;       // this member makes a new cluster
     bool was_primary = false;         // PostgreSQL was a primary here when it was last seen
     std::optional<Instant> recovering_since;  // PostgreSQL went down by itself and is coming back
-    std::optional<Instant> crashed_at;        // see Member::crashed_lately
+    std::optional<Instant> starting_since;
+    std::optional<Instant> crashed_at;  // see Member::crashed_lately
     // PostgreSQL is the primary here, but answers nothing or writes no WAL.
     std::optional<Instant> mute_since;
     std::optional<Instant> stuck_since;  // the standby here hangs, or its replay does …

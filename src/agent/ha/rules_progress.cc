@@ -123,7 +123,10 @@ constexpr Rule kTransition[] = {
      "the leader.",
      "A disk that has lost WAL", false,
      [](const Facts& f) {
-         return f.starting && f.seen.pg.standby_configured && f.memory.failed_starts > 0 && !f.paused &&
+         // The start may have been an earlier agent's.
+         const bool timed_out = f.memory.failed_starts > 0 ||
+                                f.now >= f.memory.starting_since.value_or(f.now) + kStartWithoutSource;
+         return f.starting && f.seen.pg.standby_configured && timed_out && !f.paused &&
                 f.rejoin.leader_checkpointed && !f.rejoin.upstream.empty() &&
                 f.memory.pointed_for != f.view.leader->modified;
      },

@@ -508,6 +508,7 @@ inline void set_memory(World& w, const std::vector<std::string>& words) {
            {"paused", [&](auto&) { m.resumed = false; }},
            {"leader_may_be_paused", [&](auto&) { m.leader_may_be_paused = true; }},
            {"checkpoint_made", [&](auto& v) { m.checkpoint_made = v.empty() ? at(95) : instant(v); }},
+           {"starting", [&](auto& v) { m.starting_since = instant(v); }},
            {"doubted", [&](auto& v) { m.doubted_at = instant(v); }},
            {"crashed", [&](auto& v) { m.crashed_at = instant(v); }},
            {"preparation", [&](auto& v) { m.preparation = {instant(v), instant(v)}; }},
