@@ -10,6 +10,7 @@ usage: ./dev python -m herdtest.fetch [GROUP...]
   newest      the newest PostgreSQL, PgBouncer, pgBackRest, exporter and etcd, and the releases that tests of upgrades and imports use
   postgres    every major version of PostgreSQL, and the newest of the other programs
   images      the workload image for each of them, and some more; pgherd must be built
+  dockerfile  images from the Dockerfile and from an apt source; this compiles pgherd without a cache
   drivers     the drivers for Java, Go and Node.js
   frameworks  Django, Rails, Spring, PHP, lib/pq, node-postgres and a job queue
   machines    the root file system of the machines that boot systemd
@@ -80,7 +81,8 @@ GROUPS = {
                functools.partial(programs.postgres_bin, programs.WITHOUT_LZ4_AND_LDAP), programs.oldest_source_bin],
     "postgres": [functools.partial(programs.postgres_bin, major) for major in programs.POSTGRES_MAJORS]
                 + [functools.partial(programs.helpers, "newest")],
-    "images": [*workload_images.BUILDS, *other_images.BUILDS],
+    "images": workload_images.BUILDS,
+    "dockerfile": other_images.BUILDS,
 }
 
 

@@ -1,4 +1,4 @@
-"""The Dockerfile's images, the one from an apt source, and one that must not be built. `herdtest.fetch images` builds the others."""
+"""The Dockerfile's images, the one from an apt source, and one that must not be built. `herdtest.fetch dockerfile` builds the others."""
 import json
 import pathlib
 import subprocess

@@ -78,13 +78,15 @@ IMAGE_BASE = _download("image", "deploy/image/build", "--base", privileges=ROOT)
 IMAGE = Job("build", "image", ("deploy/image/build",), DOWNLOADS, needs=[BUILD, IMAGE_BASE])
 KUBERNETES = _download("kube", needs=[IMAGE_BASE], privileges=ROOT)  # which it unpacks for the nodes
 OTHER_IMAGES = _download("images", needs=[IMAGE], privileges=ROOT)
+# It takes too long to make the downloads wait for it.
+DOCKERFILE = dataclasses.replace(_download("dockerfile", needs=[OTHER_IMAGES], privileges=ROOT), pool=COMPUTING)
 # What a file of tests needs, by the modules of tests/herdtest that it imports.
 NEEDS = {"booted": MACHINES}
 # The same, but without micromamba the file runs as far as it can.
 USES = {"s3": S3, "frameworks": FRAMEWORKS, **dict.fromkeys(("azurite", "sftp", "ldap", "registry"), SERVERS)}
 # And what only its long forms use.
 LONG_USES = {"drivers": _download("drivers"), "programs": _download("postgres"), "workload_images": OTHER_IMAGES,
-             "other_images": OTHER_IMAGES,
+             "other_images": DOCKERFILE,
              "virtual": dataclasses.replace(_download("virtual", privileges=ROOT), packages=("run", "test", "image", "emulators")),
              "old_release": dataclasses.replace(_download("release", "python3", "tests/releases/old_release.py"), pool=COMPUTING,
                                                 packages=("build", "libraries", "releases"))}
