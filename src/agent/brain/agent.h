@@ -142,6 +142,7 @@ class Agent {
     void configure_postgres(bool before_standby_starts = false);
     void maintain();
     void notice_standbys();
+    void look_for_a_successor();
     void call_back();
     void end_agent();
     Duration question_limit() const;
@@ -183,6 +184,7 @@ class Agent {
     std::optional<Revision> config_revision_;  // of the configuration that was last looked at
     std::string applied_config_;
     Callbacks callbacks_;
+    Lsn position_at_read_;                // of the primary, when it last looked for a successor
     std::optional<Upstream> pointed_to_;  // what PostgreSQL was last told to follow
     std::set<MemberName> streaming_;      // who says that it streams
     Upstream former_upstream_;            // the same, also by another program

@@ -71,6 +71,8 @@ class Lease {
         taken_ = free_ = released_ = Revision();
         picture_ = Revision(1);
     }
+    // When the latest renewal was sent.
+    Instant last_renewal() const { return last_sent_; }
     // When `tick` has something to do next.
     Instant next_due() const;
     // The leader record names this member and hangs on its lease.

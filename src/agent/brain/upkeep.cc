@@ -91,10 +91,20 @@ void Agent::maintain() {
         mirror_.view()->initialize == pg.system_id)
         ports_.postgres.registered();
     notice_standbys();
-    // The standbys may have left for another leader, of whom a watch that has stalled would never tell.
-    if (state_.commits.waiting() && mirror_.ok() && ports_.clock.now() - mirror_.read_at() >= 1s)
-        mirror_.reload();
+    look_for_a_successor();
     slots_.keep(questions_.failsafe_positions());
+}
+
+// Another member may have taken the lock. The lease can still be renewed then, and a stalled watch shows
+// nothing. So a primary reads the store while its commits wait, and with each renewal while it writes.
+void Agent::look_for_a_successor() {
+    const auto& pg = instance_.state();
+    const bool waits = state_.commits.waiting() && ports_.clock.now() - mirror_.read_at() >= 1s;
+    const bool writes = pg.primary() && lease_.holds() && pg.position != position_at_read_ &&
+                        mirror_.read_at() < lease_.last_renewal();
+    if (!mirror_.ok() || mirror_.reloading() || !(waits || writes)) return;
+    position_at_read_ = pg.position;
+    mirror_.reload();
 }
 
 // A standby says in its record that it has begun to stream, before this PostgreSQL would be looked at again.
