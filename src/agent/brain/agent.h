@@ -184,7 +184,8 @@ class Agent {
     std::optional<Revision> config_revision_;  // of the configuration that was last looked at
     std::string applied_config_;
     Callbacks callbacks_;
-    Lsn position_at_read_;                // of the primary, when it last looked for a successor
+    Instant lock_checked_at_;
+    Lsn lock_checked_with_;               // the primary's position then
     std::optional<Upstream> pointed_to_;  // what PostgreSQL was last told to follow
     std::set<MemberName> streaming_;      // who says that it streams
     Upstream former_upstream_;            // the same, also by another program

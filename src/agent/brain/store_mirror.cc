@@ -87,6 +87,16 @@ void StoreMirror::reload() {
     }));
 }
 
+void StoreMirror::check(std::string key) {
+    auto compare = [this, key = std::move(key)](const Result<SnapshotPtr>& result) {
+        const Record* known = record(key);
+        if (!result || !known) return;
+        const auto stored = (*result)->records.find(key);
+        if (stored == (*result)->records.end() || stored->second.value != known->value) reload();
+    };
+    store_.load(clock_.now() + kLoadLimit, scope_.bind(std::move(compare)));
+}
+
 bool StoreMirror::writing(const std::string& key) const {
     auto pause = not_before_.find(key);
     return writing_.contains(key) || (pause != not_before_.end() && clock_.now() < pause->second);

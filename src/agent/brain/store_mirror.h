@@ -41,6 +41,8 @@ class StoreMirror {
     // The copy is known to be out of date: reads the store. If that fails, the next call tries again.
     void reload();
     bool reloading() const { return behind_; }
+    // Reads the store, and reloads if this record has another value than in the copy. A failure is ignored.
+    void check(std::string key);
     // When the latest read began that has succeeded.
     Instant read_at() const { return read_at_; }
 

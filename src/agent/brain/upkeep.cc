@@ -96,15 +96,17 @@ void Agent::maintain() {
 }
 
 // Another member may have taken the lock. The lease can still be renewed then, and a stalled watch shows
-// nothing. So a primary reads the store while its commits wait, and with each renewal while it writes.
+// nothing. So a primary reads the store while its commits wait, and checks the lock with each renewal while
+// it writes.
 void Agent::look_for_a_successor() {
+    const Instant now = ports_.clock.now();
+    if (!mirror_.ok()) return;
+    if (state_.commits.waiting() && now - mirror_.read_at() >= 1s) return mirror_.reload();
     const auto& pg = instance_.state();
-    const bool waits = state_.commits.waiting() && ports_.clock.now() - mirror_.read_at() >= 1s;
-    const bool writes = pg.primary() && lease_.holds() && pg.position != position_at_read_ &&
-                        mirror_.read_at() < lease_.last_renewal();
-    if (!mirror_.ok() || mirror_.reloading() || !(waits || writes)) return;
-    position_at_read_ = pg.position;
-    mirror_.reload();
+    if (!pg.primary() || !lease_.holds() || lock_checked_at_ >= lease_.last_renewal()) return;
+    if (std::exchange(lock_checked_with_, pg.position) == pg.position) return;
+    lock_checked_at_ = now;
+    mirror_.check("leader");
 }
 
 // A standby says in its record that it has begun to stream, before this PostgreSQL would be looked at again.
