@@ -246,9 +246,8 @@ void Server::shut_down(StopMode mode, const std::optional<MemberName>& successor
     if (ending_) return;  // gone() finishes the operation
     if (mode == StopMode::immediate || process_ == Process::starting || needs_a_restart())
         return end_all(world_.dice.between(milliseconds(2), milliseconds(40)), true, std::nullopt);
-    later(std::max(deadline - world_.clock.now(), Duration{}), [this] {
-        if (process_ == Process::stopping && !ending_) end_all(milliseconds(20), true, std::nullopt);
-    });
+    later(std::max(deadline - world_.clock.now(), Duration{}),
+          [this] { end_all(milliseconds(20), true, std::nullopt); });
     if (recovery_ && !as_primary_) {
         process_ = Process::stopping;
         return later(world_.dice.about(milliseconds(40)), [this] {
