@@ -46,10 +46,10 @@ void Agent::observe_trust() {
     if (seen.pg.primary()) former_upstream_ = {};
     seen.former_upstream.reset();
     if (former_upstream_.none() || !seen.cluster || (!seen.cluster->unlocked() && !seen.doubt)) return;
-    const bool is_member = std::ranges::any_of(seen.cluster->members, [&](const auto& entry) {
-        return entry.second.host() == former_upstream_.host && entry.second.port() == former_upstream_.port;
-    });
-    seen.former_upstream = {fmt::format("{}:{}", former_upstream_.host, former_upstream_.port), is_member};
+    seen.former_upstream = {fmt::format("{}:{}", former_upstream_.host, former_upstream_.port), {}};
+    for (const auto& [name, member] : seen.cluster->members)
+        if (member.host() == former_upstream_.host && member.port() == former_upstream_.port)
+            seen.former_upstream->member = name;
 }
 
 void Agent::note_store_trouble() {

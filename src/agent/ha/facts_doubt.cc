@@ -91,7 +91,7 @@ void judge_upstream(Facts& f) {
     const PostgresState& pg = f.seen.pg;
     DoubtFacts& facts = f.doubt;
     if (!f.unlocked || !f.seen.former_upstream) return;
-    const bool is_new = !f.seen.knows_store && (!f.view.initialize || !f.seen.former_upstream->is_member);
+    const bool is_new = !f.seen.knows_store && (!f.view.initialize || f.seen.former_upstream->member.empty());
     facts.upstream_unguarded = (is_new || f.memory.leader_may_be_paused) && f.data_valid &&
                                pg.standby_configured && !pg.unregistered && !f.wrong_system &&
                                !f.standby_cluster && !f.paused;

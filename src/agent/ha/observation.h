@@ -93,7 +93,7 @@ struct Doubt {
 // The server that this standby was last pointed to, also by another program.
 struct FormerUpstream {
     std::string address;
-    bool is_member = false;
+    MemberName member;  // empty: no member has this address
 };
 // Stands for that server where an action takes a member.
 inline MemberName former_upstream() {

@@ -96,14 +96,14 @@ inline void set_doubt(World& w, const std::vector<std::string>& words) {
 
 // This member has followed a server that is no longer in the store.
 inline void set_followed(World& w, const std::vector<std::string>& /*words*/) {
-    w.seen.former_upstream = {"db1:5432", false};
+    w.seen.former_upstream = {"db1:5432", {}};
 }
 
 // This member has never seen a leader in the store, and has followed another server before.
 inline void set_stranger(World& w, const std::vector<std::string>& words) {
     w.seen.knows_store = false;
-    w.seen.former_upstream = {"db1:5432", false};
-    Words({{"of_a_member", [&](auto&) { w.seen.former_upstream->is_member = true; }}}).apply(words);
+    w.seen.former_upstream = {"db1:5432", {}};
+    Words({{"of_a_member", [&](auto&) { w.seen.former_upstream->member = MemberName("b"); }}}).apply(words);
 }
 
 inline void set_member(World& w, std::vector<std::string> words) {
