@@ -144,6 +144,7 @@ void Server::read_own_wal() {
               if (!recovery_) return;
               replay();
               reads_own_wal_ = false;
+              own_wal_read_at_ = world_.clock.now();
               connect_soon({});
           });
 }

@@ -214,6 +214,7 @@ class Server {
     // Its disk is full: it refuses its clients, and may neither start nor stop in order.
     void fill(bool full);
     bool reads_own_wal() const { return reads_own_wal_; }
+    Instant own_wal_read_at() const { return own_wal_read_at_; }
     bool told_to_stop() const { return busy_ && operation_.starts_with("stop"); }
     // Its disk does not let it stop in time, or did not a moment ago.
     bool stuck() const {
@@ -348,6 +349,7 @@ class Server {
     bool flush_planned_ = false;
     std::size_t replayed_ = 0;
     bool replay_planned_ = false;
+    Instant own_wal_read_at_;
     bool reads_own_wal_ = false;  // a standby answers before it has replayed all that it has, …
     bool has_received_ = false;   // … and receives only after that
     bool receive_flush_planned_ = false;
