@@ -84,7 +84,7 @@ void derive_stuck(Facts& f) {
 
 // With synchronous replication this member fetches for as long as it cannot lead without. Otherwise clients
 // wait for it, so it gets only a moment. A standby that still streams is left with its upstream, which may be
-// a leader that goes on without the store, unless it has answered as a standby.
+// a leader that goes on without the store, unless that has answered as a standby without more WAL.
 void derive_fetch(Facts& f) {
     RaceFacts& race = f.race;
     if (!f.unlocked || !f.standby || !f.position.lsn.valid() || !race.recent || race.ahead || race.primary)
@@ -93,12 +93,13 @@ void derive_fetch(Facts& f) {
     const bool early = !f.synchronous && f.now < f.memory.unlocked_since.value_or(f.now) + kBetterPlaced;
     if (!needed && !early) return;
     const auto upstream = f.seen.peers.answers.find(f.seen.former_upstream.value_or({}).member);
-    const bool follows_a_standby =
-        upstream != f.seen.peers.answers.end() && upstream->second.reachable && upstream->second.in_recovery;
+    const bool upstream_has_no_more = upstream != f.seen.peers.answers.end() &&
+                                      upstream->second.in_recovery && upstream->second.position.lsn.valid() &&
+                                      !is_ahead(upstream->second.position, f.position);
     WalPosition most = f.position;
     for (const auto& [name, answer] : f.seen.peers.answers) {
         const bool counts = !f.synchronous || f.view.sync.contains(name);
-        const bool free = !f.seen.pg.streaming() || f.seen.following == name || follows_a_standby;
+        const bool free = !f.seen.pg.streaming() || f.seen.following == name || upstream_has_no_more;
         const bool never_leads = answer.reachable && !is_eligible(answer);
         if (!counts || !free || !never_leads || !answer.in_recovery || !is_ahead(answer.position, most))
             continue;
