@@ -36,7 +36,11 @@ void Agent::observe_trust() {
         questions_.forget_answers();
         seen.peers = {};
     }
-    if (seen.doubt) seen.doubt->right_until = former_right_;
+    if (seen.doubt) {
+        seen.doubt->right_until = former_right_;
+        // A new agent may never have seen their records, and they take a moment to write them again.
+        for (const MemberName& name : seen.doubt->witnesses) seen.last_in_store[name] = seen.now;
+    }
     seen.peer_knows_more = trust_.checks_a_rumour();
     seen.knows_store = !own.empty();
     seen.former_voters.clear();

@@ -99,9 +99,10 @@ void derive_recovery(Facts& f) {
     }
 }
 
-// A voter that has yet to write its record again remains in the synchronous set if it streams.
+// A store that has lost its records has lost those of the voters too. Each gets one ttl to write it again,
+// and remains in the synchronous set if it streams meanwhile.
 std::optional<std::map<MemberName, Member>> with_lost_voters(const Facts& f) {
-    if (!may_lack_members(f)) return std::nullopt;
+    if (!f.memory.doubted_at || f.now >= *f.memory.doubted_at + f.seen.config.ttl) return std::nullopt;
     auto members = f.view.members;
     for (const MemberName& name : f.view.sync.standbys)
         if (const auto [voter, was_missing] = members.try_emplace(name); was_missing) {
@@ -132,10 +133,6 @@ void derive_synchronous(Facts& f) {
     if (!f.seen.pg.primary() || !f.memory.wal.trusted()) return;
     f.synchronous_step = syncrep::next_step(input);
     f.impersonated = syncrep::impersonated(input);
-}
-
-bool may_lack_members(const Facts& f) {
-    return f.memory.doubted_at && f.now < *f.memory.doubted_at + f.seen.config.ttl;
 }
 
 bool is_forced_here(const Facts& f) {

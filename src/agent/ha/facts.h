@@ -377,8 +377,6 @@ bool is_ahead(const WalPosition& peer, const WalPosition& mine);
 // A stopped server tells the timeline of its latest checkpoint. If it was promoted after that, only the claim
 // of its timeline number shows it.
 Timeline own_timeline(const Facts& facts);
-// After the store has lost its records, the members get one ttl to write theirs again.
-bool may_lack_members(const Facts& facts);
 // Whether an administrator has asked for a failover to this member, whoever has the lock.
 bool is_forced_here(const Facts& facts);
 // The highest timeline that the other site may have used. 0: none is known.

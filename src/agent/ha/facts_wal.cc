@@ -155,7 +155,7 @@ void judge_stopped_instance(Facts& f) {
     wal.incomplete = wal.rewritten || is_incomplete(f.seen);
     if (!wal.position.timeline.known() || !f.former_primary || f.seen.pg.standby_configured) return;
     if (f.lock_recorded) compare_with_members(f, f.seen.stored_wal->read_at);
-    if (retains_slot_of_unknown_member(f) || may_lack_members(f)) wal.all_told = false;
+    if (retains_slot_of_unknown_member(f)) wal.all_told = false;
     if (!f.rejoin.upstream_known) return;
     wal.ends_before_fork =
         !f.clean && std::ranges::any_of(f.seen.upstream->switchpoints, [&](const auto& left) {
