@@ -35,8 +35,12 @@ def position(leader):
     return int(leader.sql("select pg_current_wal_flush_lsn() - '0/0'"))
 
 
+def record(cluster, key):
+    return json.loads(cluster.etcd.ctl("get", "--print-value-only", f"/service/test/{key}"))
+
+
 def acknowledged(cluster):
-    return json.loads(cluster.etcd.ctl("get", "--print-value-only", "/service/test/status"))["acknowledged"]["lsn"]
+    return record(cluster, "status")["acknowledged"]["lsn"]
 
 
 def commit_one_row(leader):
@@ -98,12 +102,13 @@ def test_a_crashed_primary_restarts_in_place_only_if_it_has_all_its_wal(cluster,
     with crash(cluster, old):
         wait_for("the restart", lambda: old.has_decided("start-in-place"))
     assert cluster.wait_healthy() is old and old.status()["timeline"] == 1
-    rounds.wait_for_voters(cluster)
 
     lose = commit_one_row(old)
     # PostgreSQL writes its current page again and again, so the commit must not be on that one.
     old.sql("select pg_switch_wal()")
     wait_for_replay(old)
+    # The primary drops its standbys until they have reconnected, and they may not have heard of that yet.
+    wait_for("two voters in the store", lambda: record(cluster, "sync")["quorum"] == 1)
     lose(old)
     with crash(cluster, old):
         cluster.wait_leader(other_than=old)
