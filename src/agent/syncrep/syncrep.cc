@@ -250,7 +250,12 @@ Step next_step(const Input& input) {
 
 std::optional<Step> before_promotion(const Input& input) {
     const SyncRecord& record = *input.record;
-    if (record.empty()) return std::nullopt;
+    if (record.empty()) {
+        // A standby cluster has no record. In strict mode its first commit must wait all the same.
+        const SyncNames strict = names_for(record, input.self, *input.config);
+        if (strict != SyncNames{} && !is_set(input, strict)) return set(input, strict);
+        return std::nullopt;
+    }
     if (input.config->synchronous_mode == SynchronousMode::off)
         return SwapRecord{SyncRecord{.leader = {}, .quorum = 0, .standbys = {}, .modified = record.modified}};
     if (record.leader != input.self) return SwapRecord{taken_over(record, input.self, *input.config)};

@@ -306,6 +306,17 @@ TEST(SynchronousSet, IsEmptyAfterAnOperatorPromotedAMemberOutsideIt) {
     EXPECT_TRUE(std::get<SwapRecord>(before_promotion(cluster.input()).value()).record.standbys.empty());
 }
 
+TEST(SynchronousSet, MakesCommitsWaitFromAPromotionOnInStrictModeEvenWithoutARecord) {
+    Cluster cluster;
+    cluster.record = {};
+    EXPECT_FALSE(before_promotion(cluster.input()).has_value());
+    cluster.config.synchronous_mode_strict = true;
+    const std::string names = std::get<SetNames>(before_promotion(cluster.input()).value()).names;
+    EXPECT_EQ(names, "__pgherd_strict_sync_replica_placeholder__");
+    cluster.pg.synchronous_standby_names = names;
+    EXPECT_FALSE(before_promotion(cluster.input()).has_value());
+}
+
 TEST(SynchronousSet, KeepsItsQuorumThroughAPromotion) {
     Cluster cluster;
     cluster.config.synchronous_mode = SynchronousMode::quorum;
