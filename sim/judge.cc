@@ -354,8 +354,9 @@ void Judge::check_choice(const Server& server) {
         if (other == &server || !other->standby() || !is_well(*other) ||
             never_lead_.contains(other->member()))
             continue;
-        // One that cannot tell its position yet is waited for only a moment. Its agent looks once a second,
-        // and is asked once a second.
+        // The election waits only briefly for a standby that does not know its position yet. Once it does,
+        // the candidate can take two seconds to learn it: one until its agent polls, and one until that is
+        // asked.
         const bool could_not_tell = other->reads_own_wal() || now - other->own_wal_read_at() < seconds(2);
         if (could_not_tell && now - unlocked_at_ >= ha::kBetterPlaced) continue;
         for (const auto& commit : acknowledgements_) {

@@ -38,7 +38,7 @@ void Agent::observe_trust() {
     }
     if (seen.doubt) {
         seen.doubt->right_until = former_right_;
-        // A new agent may never have seen their records, and they take a moment to write them again.
+        // The recalled members may have WAL, so they count as members even before their records are back.
         for (const MemberName& name : seen.doubt->witnesses) seen.last_in_store[name] = seen.now;
     }
     seen.peer_knows_more = trust_.checks_a_rumour();

@@ -135,6 +135,11 @@ void derive_synchronous(Facts& f) {
     f.impersonated = syncrep::impersonated(input);
 }
 
+PeerAnswer answer_of(const Facts& f, const MemberName& name) {
+    const auto found = f.seen.peers.answers.find(name);
+    return found == f.seen.peers.answers.end() ? PeerAnswer{} : found->second;
+}
+
 bool is_forced_here(const Facts& f) {
     const FailoverRequest* wanted = f.request.wanted;
     return wanted && wanted->candidate == f.self() && wanted->leader.empty();

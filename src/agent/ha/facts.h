@@ -385,6 +385,8 @@ Timeline other_sites_timeline(const Observation& seen);
 bool has_backlog(Lsn replayed, Lsn received);
 // Whether the last round of questions still counts, and did not begin before `since`. It may be incomplete.
 bool round_is_fresh(const Facts& facts, Instant since = {});
+// A member's answer in the last round of questions. Without one, it counts as unreachable.
+PeerAnswer answer_of(const Facts& facts, const MemberName& name);
 bool has_damage(const Facts& facts, const MemberName& name);
 // Whether a member has answered and is allowed to be the leader, whatever WAL it has.
 bool is_eligible(const PeerAnswer& answer);

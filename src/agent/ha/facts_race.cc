@@ -207,9 +207,8 @@ void compare_with(Facts& f, const MemberName& name, const PeerAnswer& answer) {
 bool may_lead_unseen(const Facts& f, const MemberName& name) {
     if (name.empty() || name == f.self()) return false;
     const Member* member = f.view.member(name);
-    auto answer = f.seen.peers.answers.find(name);
-    bool says_no = f.race.asked_lately && answer != f.seen.peers.answers.end() && answer->second.reachable &&
-                   answer->second.in_recovery;
+    const PeerAnswer answer = answer_of(f, name);
+    bool says_no = f.race.asked_lately && answer.reachable && answer.in_recovery;
     return !says_no && (!member || member->role == Role::primary);
 }
 
@@ -219,9 +218,7 @@ bool comes_up(const Facts& f, const MemberName& name) {
     if (!member || !member->tags.may_lead() || member->role == Role::uninitialized ||
         member->state == MemberState::start_failed)
         return false;
-    auto answer = f.seen.peers.answers.find(name);
-    return !f.race.asked_lately || answer == f.seen.peers.answers.end() ||
-           !answer->second.position.lsn.valid();
+    return !f.race.asked_lately || !answer_of(f, name).position.lsn.valid();
 }
 
 // A leader without the store asks everybody in the failsafe list. So a member of the list knows of it, unless
@@ -282,10 +279,8 @@ void miss_former_voters(Facts& f) {
     for (const MemberName& name : f.seen.former_voters) {
         const Member* member = f.view.member(name);
         const bool cannot_help = member && member->role == Role::uninitialized;
-        const auto answer = f.seen.peers.answers.find(name);
-        const bool told =
-            f.race.recent && answer != f.seen.peers.answers.end() && answer->second.position.lsn.valid();
-        const bool has_no_more = told && !is_ahead(answer->second.position, f.position);
+        const WalPosition theirs = answer_of(f, name).position;
+        const bool has_no_more = f.race.recent && theirs.lsn.valid() && !is_ahead(theirs, f.position);
         if (name != f.self() && !cannot_help && !has_no_more && !f.race.missing) f.race.missing = name;
     }
 }

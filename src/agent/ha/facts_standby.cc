@@ -82,9 +82,9 @@ void derive_stuck(Facts& f) {
         hangs || (pg.replay_held && pg.replay_held != ReplayObstacle::restore_command);
 }
 
-// With synchronous replication this member fetches for as long as it cannot lead without. Otherwise clients
-// wait for it, so it gets only a moment. A standby that still streams is left with its upstream, which may be
-// a leader that goes on without the store, unless that has answered as a standby without more WAL.
+// Chooses the member to fetch WAL from: one that has more than this candidate, but may not lead. Fetching
+// lasts as long as the candidate needs that WAL to be elected. If it does not, the fetch only delays clients,
+// so it is limited to the first moments of an asynchronous election.
 void derive_fetch(Facts& f) {
     RaceFacts& race = f.race;
     if (!f.unlocked || !f.standby || !f.position.lsn.valid() || !race.recent || race.ahead || race.primary)
@@ -92,10 +92,11 @@ void derive_fetch(Facts& f) {
     const bool needed = !race.synchronous_set_allows || !race.votes_suffice || race.lags || race.missing;
     const bool early = !f.synchronous && f.now < f.memory.unlocked_since.value_or(f.now) + kBetterPlaced;
     if (!needed && !early) return;
-    const auto upstream = f.seen.peers.answers.find(f.seen.former_upstream.value_or({}).member);
-    const bool upstream_has_no_more = upstream != f.seen.peers.answers.end() &&
-                                      upstream->second.in_recovery && upstream->second.position.lsn.valid() &&
-                                      !is_ahead(upstream->second.position, f.position);
+    // A standby that still streams stays with its upstream, which may be a leader in failsafe mode. It leaves
+    // only an upstream that reports being a standby with no more WAL.
+    const PeerAnswer upstream = answer_of(f, f.seen.former_upstream.value_or({}).member);
+    const bool upstream_has_no_more =
+        upstream.in_recovery && upstream.position.lsn.valid() && !is_ahead(upstream.position, f.position);
     WalPosition most = f.position;
     for (const auto& [name, answer] : f.seen.peers.answers) {
         const bool counts = !f.synchronous || f.view.sync.contains(name);

@@ -57,11 +57,6 @@ void compare_with_store(Facts& f) {
     f.wal.behind_store = f.wal.position.lsn.valid() && is_ahead(known->position, f.wal.position);
 }
 
-PeerAnswer answer_of(const Facts& f, const MemberName& name) {
-    const auto found = f.seen.peers.answers.find(name);
-    return found == f.seen.peers.answers.end() ? PeerAnswer{} : found->second;
-}
-
 // More than `quorum` voters include one that has confirmed the last commit.
 bool voters_vouch(const Facts& f, Instant since) {
     const SyncRecord& sync = f.view.sync;
