@@ -9,7 +9,7 @@
 namespace pgherd::agent {
 
 namespace {
-constexpr Duration kPause = std::chrono::milliseconds(500);  // before a failed write is repeated
+constexpr Duration kPause = std::chrono::milliseconds(500);  // before a failed request is repeated
 constexpr Duration kLoadLimit = std::chrono::seconds(2);
 }  // namespace
 
@@ -71,12 +71,13 @@ void StoreMirror::vet_again() {
 
 void StoreMirror::reload() {
     behind_ = true;
-    if (loading_) return;
+    if (loading_ || read_pause_) return;
     loading_ = true;
     store_.load(clock_.now() + kLoadLimit, scope_.bind([this, history = history_,
                                                         began = clock_.now()](Result<SnapshotPtr> result) {
         loading_ = false;
         if (history != history_) return changed_();
+        if (!result) pause_reads();
         if (result) read_at_ = began;
         if (result)
             behind_ = false;
@@ -85,6 +86,13 @@ void StoreMirror::reload() {
         seen(std::move(result));
         changed_();
     }));
+}
+
+void StoreMirror::pause_reads() {
+    read_pause_ = clock_.call_at(clock_.now() + kPause, [this] {
+        read_pause_.reset();
+        changed_();
+    });
 }
 
 void StoreMirror::check(std::string key) {

@@ -38,7 +38,7 @@ class StoreMirror {
 
     // The revision of the latest snapshot from the store. `view` may have own writes that are newer.
     Revision watched() const { return watched_; }
-    // The copy is known to be out of date: reads the store. If that fails, the next call tries again.
+    // The copy is known to be out of date: reads the store. If that fails, a later call tries again.
     void reload();
     bool reloading() const { return behind_; }
     // Reads the store, and reloads if this record has another value than in the copy. A failure is ignored.
@@ -60,6 +60,7 @@ class StoreMirror {
     void seen(Result<SnapshotPtr> result);
     void remember(const Swap& swap, Revision revision);
     void parse();
+    void pause_reads();
 
     Store& store_;
     Clock& clock_;
@@ -75,6 +76,7 @@ class StoreMirror {
     std::shared_ptr<const ClusterView> view_;
     bool behind_ = false;  // a write has failed because of a change that the copy does not show
     bool loading_ = false;
+    Timer read_pause_;  // runs after a failed read
     bool ok_ = false;
     Instant silent_since_;
     WallTime last_seen_;
