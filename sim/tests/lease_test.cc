@@ -19,10 +19,12 @@ class PickyStore final : public Store {
   public:
     PickyStore(SimStore& store, Clock& clock) : store_(store), clock_(clock) {}
 
-    Duration refused{};      // leases for more than that, if it is more than 0
-    int asked = 0;           // for such a one
-    bool read_only = false;  // nobody may keep or get one
-    bool mute = false;       // … or hears what has become of it
+    Duration refused{};       // leases for more than that, if it is more than 0
+    int asked = 0;            // for such a one
+    bool read_only = false;   // nobody may keep or get one
+    bool mute = false;        // … or hears what has become of it
+    bool unreadable = false;  // each read fails at once
+    int reads = 0;
     bool forgetful = false;  // it knows no lease, and its watch has not told why yet
 
     void grant(Duration ttl, Instant deadline, Done<LeaseId> done) override {
@@ -32,7 +34,11 @@ class PickyStore final : public Store {
         clock_.post(
             [done = std::move(done)]() mutable { done(fail(ErrorCode::invalid, "the ttl is too large")); });
     }
-    void load(Instant deadline, Done<SnapshotPtr> done) override { store_.load(deadline, std::move(done)); }
+    void load(Instant deadline, Done<SnapshotPtr> done) override {
+        ++reads;
+        if (unreadable) return deny(std::move(done));
+        store_.load(deadline, std::move(done));
+    }
     std::unique_ptr<Watch> watch(Seen seen) override { return store_.watch(std::move(seen)); }
     void swap(Swap swap, Instant deadline, Done<Revision> done) override {
         store_.swap(std::move(swap), deadline, std::move(done));
@@ -194,6 +200,34 @@ TEST_F(LeaseTest, TellsThatTheStoreAnswersOtherQuestionsOnly) {
     store_.mute = false;
     live(3s);
     EXPECT_FALSE(lease_.withheld());
+}
+
+TEST_F(LeaseTest, RepeatsAFailedReadAfterAPause) {
+    store_.unreadable = true;
+    store_.reads = 0;
+    mirror_.reload();
+    live(2s);
+    EXPECT_LE(store_.reads, 5);
+    store_.unreadable = false;
+    live(1s);
+    EXPECT_FALSE(mirror_.reloading());
+}
+
+TEST_F(LeaseTest, ALockThatIsTakenOverOutlastsTheFormerLeadersLease) {
+    agent::StoreMirror mirror(sim_store_, clock_, log_, [] {});
+    agent::Lease successor(MemberName("m2"), sim_store_, mirror, clock_, postgres_, log_, [] {});
+    successor.configure(5s, 1s, false);
+    mirror.start();
+    successor.tick(true);
+    live(3s);  // only the leader renews its lease
+
+    // Both agents fail as soon as the store has the new record.
+    const Instant former_right = lease_.valid_until();
+    const Revision leadership = mirror_.view()->leader->modified;
+    for (const Instant end = clock_.now() + 1s; !successor.holds() && clock_.now() < end; clock_.run_for(1ms))
+        successor.take_over(leadership);
+    ASSERT_TRUE(successor.holds());
+    EXPECT_GE(successor.end(), former_right);
 }
 
 }  // namespace

@@ -235,7 +235,13 @@ void Lease::acquire() {
     take(IfAbsent{});
 }
 
+// The lock must outlast the former leader's right to write, even if this member fails at once. That right
+// ends a margin before a ttl from now, so the lease has to be renewed less than a margin before the write.
 void Lease::take_over(Revision modified) {
+    if (valid_until_ + fence_margin(granted_ttl_) / 2 < clock_.now() + granted_ttl_) {
+        if (id_.value() != 0 && !keeping_ && !withheld_) keep();
+        return;
+    }
     // This member may have created the record itself, and lost it to the other one since.
     free_ = Revision();
     take(IfRevision{modified});

@@ -45,7 +45,8 @@ class Lease {
     void tick(bool renew_lock);
     // Asks for the lock: creates the leader record. Does nothing if there is no lease yet.
     void acquire();
-    // Takes the lock from another member, if its record has not changed since `modified`.
+    // Takes the lock from another member, if its record has not changed since `modified`. Unless the lease
+    // was renewed just now, it only renews it, and has to be called again.
     void take_over(Revision modified);
     // Gives the lock back: deletes the leader record if it names this member.
     void release();
