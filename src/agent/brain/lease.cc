@@ -183,6 +183,7 @@ void Lease::keep() {
         heard(result ? nullptr : &result.error(), id == id_);
         if (result) renewals_.add(clock_.now() - sent);
         if (result && id == id_) {
+            confirmed_at_ = clock_.now();
             renewed(sent, std::min(*result, granted_ttl_));
         } else if (!result && result.error().code == ErrorCode::not_found) {
             // The store may have lost its records, which leaves the primary its right, and the watch is about
@@ -236,10 +237,11 @@ void Lease::acquire() {
 }
 
 // The lock must outlast the former leader's right to write, even if this member fails at once. That right
-// ends a margin before a ttl from now, so the lease has to be renewed less than a margin before the write.
+// ends a margin less than a ttl from now, so the lease is renewed just before the write.
 void Lease::take_over(Revision modified) {
-    if (valid_until_ + fence_margin(granted_ttl_) / 2 < clock_.now() + granted_ttl_) {
-        if (id_.value() != 0 && !keeping_ && !withheld_) keep();
+    const Instant recently = clock_.now() - fence_margin(ttl_) / 2;
+    if (confirmed_at_ < recently) {
+        if (id_.value() != 0 && !keeping_ && last_sent_ < recently) keep();
         return;
     }
     // This member may have created the record itself, and lost it to the other one since.

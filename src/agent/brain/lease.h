@@ -155,6 +155,7 @@ class Lease {
     Instant extending_;       // … and asked for
     Instant refused_;         // when the guard last refused a deadline
     Instant last_sent_;       // when the last renewal of the lease was sent
+    Instant confirmed_at_;    // when the store last confirmed a renewal
     bool giving_up_ = false;
     std::optional<Instant> given_up_;
     bool withheld_ = false;
