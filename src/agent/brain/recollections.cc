@@ -74,6 +74,7 @@ Recollection recall(Recollection before, const ClusterView& view, const std::str
         now.timeline = *leader->timeline;
     now.sync = view.sync;
     now.claim = view.claim;
+    now.retain_slots = view.status.retain_slots;
     now.config_revision = view.config_revision.value_or(Revision());
     now.config_hash = config_hash(view);
     now.names_only = now.names_only && view.sync.empty() && needs_sync_record(view);
@@ -106,6 +107,7 @@ Recollection newest_of(Recollection one, const Recollection& other) {
         one.leader = other.leader;
         one.leadership = other.leadership;
         one.members = other.members;
+        one.retain_slots = other.retain_slots;
     } else if (other.leadership == one.leadership) {
         for (const auto& [name, url] : other.members)
             if (one.members[name].empty()) one.members[name] = url;

@@ -150,6 +150,7 @@ StoreTrust::View StoreTrust::without_old_records() const {
     view->failsafe.clear();
     view->status = {};
     view->status.acknowledged = acknowledged_;
+    view->status.retain_slots = known.retain_slots;
     view->sync = known.sync;
     view->sync.modified = stored_->sync.modified;
     view->claim = known.claim;
@@ -175,7 +176,7 @@ void StoreTrust::step(std::optional<SystemId> data, std::optional<SystemId> supe
     check_rumour();
     if (doubted_since_) return sweep();
     if (marked()) return end_doubt();
-    if (stored_->led_by(config_.name)) restore_acknowledged();
+    if (stored_->led_by(config_.name)) restore_status();
     recall_store();
 }
 
@@ -225,7 +226,7 @@ void StoreTrust::replace(const std::string& key, std::optional<std::string> valu
 
 void StoreTrust::sweep() {
     if (lost_in_) return replace("era", write_era({*lost_in_ + 1, true, system_id(), {}}));
-    restore_acknowledged();
+    restore_status();
     for (const char* key : kRecordsOfALeader)
         if (const Record* record = mirror_.record(key); record && is_old(record->modified))
             replace(key, std::nullopt);
@@ -238,12 +239,13 @@ bool StoreTrust::is_rewritten(const std::string& key, std::optional<std::string>
     return false;
 }
 
-// An old `status` is replaced, but what it shows as acknowledged stays true, and may be the only evidence of
-// a loss of WAL. Returns true once the store shows it.
-bool StoreTrust::restore_acknowledged() {
+// Two parts of a lost `status` stay true: what was acknowledged, which may be the only evidence of a loss of
+// WAL, and which members may have WAL. Returns true once the store shows them.
+bool StoreTrust::restore_status() {
     const Record* record = mirror_.record("status");
-    const bool is_swept = acknowledged_ && doubted_since_ && record && is_old(record->modified);
-    if (!is_swept && !falls_short(stored_->status.acknowledged, acknowledged_)) return true;
+    const bool is_lost = doubted_since_ && (!record || is_old(record->modified));
+    const bool can_restore = is_lost && (acknowledged_ || !mirror_.view()->status.retain_slots.empty());
+    if (!can_restore && !falls_short(stored_->status.acknowledged, acknowledged_)) return true;
     StatusRecord status = mirror_.view()->status;
     status.acknowledged = acknowledged_;
     replace("status", write_status(status));
@@ -268,7 +270,7 @@ void StoreTrust::put_right(const std::string& config, const ha::PutStoreRight& h
     const auto when = [](bool wanted, std::string text) {
         return wanted ? std::optional(std::move(text)) : std::nullopt;
     };
-    if (restore_acknowledged() && has_upgrade_record() &&
+    if (restore_status() && has_upgrade_record() &&
         is_rewritten("initialize", std::to_string(system_id().value())) &&
         is_rewritten("timeline", when(claim.timeline.value > 1, write_timeline(claim))) &&
         is_rewritten("sync", when(!sync.empty(), write_sync(sync))))

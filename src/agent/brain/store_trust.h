@@ -57,7 +57,7 @@ class StoreTrust {
     void check_rumour();
     void recall_store();
     void sweep();
-    bool restore_acknowledged();
+    bool restore_status();
     bool has_upgrade_record();
     bool is_rewritten(const std::string& key, std::optional<std::string> value);
     void replace(const std::string& key, std::optional<std::string> value);

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "cluster/model/cluster.h"
 
@@ -24,6 +25,7 @@ struct Recollection {
     std::string config_hash;
     // All who may lead next or are named in `sync`, with the address of their REST API, if that is known.
     std::map<MemberName, std::string> members;
+    std::vector<std::string> retain_slots;  // of `status`: it also names the members that may not lead
     // From the file of an older pgherd, which has nothing but names: `members` are those of a lost `sync`.
     bool names_only = false;
 

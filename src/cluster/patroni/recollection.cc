@@ -54,6 +54,7 @@ Recollection parse_recollection(const JsonObject& object) {
     const JsonObject& members = object_or_empty(object, "members");
     for (const auto& entry : members)
         recalled.members[MemberName(std::string_view(entry.key()))] = text_in(members, entry.key());
+    if (const Json* slots = object.if_contains("retain_slots")) Codec::decode(*slots, recalled.retain_slots);
     recalled.names_only = flag_in(object, "names_only");
     return recalled;
 }
@@ -72,6 +73,7 @@ JsonObject write_recollection(const Recollection& recalled) {
                       {"config_revision", recalled.config_revision.value()},
                       {"config_hash", recalled.config_hash}};
     object["members"] = Codec::encode(recalled.members);
+    if (!recalled.retain_slots.empty()) object["retain_slots"] = Codec::encode(recalled.retain_slots);
     if (recalled.names_only) object["names_only"] = true;
     return object;
 }
