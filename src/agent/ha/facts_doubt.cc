@@ -1,8 +1,10 @@
 // Whether the store can be believed, and whose word it takes to put it right (docs/internals/ha.md, "When the
 // store has lost its records").
 #include <algorithm>
+#include <ranges>
 
 #include "agent/ha/facts.h"
+#include "agent/ha/slots.h"
 
 namespace pgherd::ha {
 
@@ -20,6 +22,13 @@ const PeerAnswer* recent_answer(const Facts& f, const MemberName& name) {
 bool has_no_data(const Facts& f, const MemberName& name) {
     const Member* member = f.view.member(name);
     return member && member->role == Role::uninitialized && member->era == f.view.era.number;
+}
+
+// An absent member that may not lead is known only by its slot.
+bool every_slot_has_a_member(const Facts& f) {
+    return std::ranges::all_of(f.view.status.retain_slots, [&](const std::string& slot) {
+        return std::ranges::contains(std::views::keys(f.view.members), slot, slot_name);
+    });
 }
 
 // A timeline that nobody recalls was made by a leader that nobody recalls.
@@ -83,7 +92,7 @@ void judge_witnesses(Facts& f) {
     const auto without_data = [&](const MemberName& name) { return has_no_data(f, name); };
     facts.nobody_has_data =
         doubt.store_is_empty && !doubt.witnesses.empty() && without_data(f.self()) &&
-        std::ranges::all_of(doubt.witnesses, without_data) &&
+        std::ranges::all_of(doubt.witnesses, without_data) && every_slot_has_a_member(f) &&
         std::ranges::all_of(f.view.members, [&](const auto& entry) { return without_data(entry.first); });
 }
 
