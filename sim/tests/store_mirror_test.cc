@@ -66,6 +66,23 @@ TEST_F(Mirrored, TheDoubtEndsWithTheNextEra) {
     EXPECT_TRUE(mirror.view()->led_by(MemberName("b")));
 }
 
+TEST_F(Mirrored, AMemberAddsTheSlotsThatAnotherDidNotRecall) {
+    Texts before = known;
+    before["status"] = R"({"retain_slots":["a","b","c"]})";
+    store.show(101, 90, before);
+    trust.step(SystemId(7));
+    const auto rewritten_with = [&](std::int64_t revision, const std::string& slots) {
+        store.show(revision, revision,
+                   {{"era", R"({"era":1,"lost":true,"system_id":"7"})"},
+                    {"status", R"({"retain_slots":)" + slots + "}"}});
+        trust.step(SystemId(7));
+    };
+    rewritten_with(110, R"(["d","c","b","a"])");
+    EXPECT_TRUE(store.written.empty());
+    rewritten_with(111, R"(["a","b"])");
+    EXPECT_EQ(store.written, std::vector<std::string>{"status"});
+}
+
 TEST_F(Mirrored, APatroniThatLeadsAgainIsBelieved) {
     store.show(101, 1, {});
     Texts rewritten = older;

@@ -100,6 +100,11 @@ bool outdates(const Recollection& recalled, const ClusterView& view) {
     return older_sync || older_claim || older_config || former_leader;
 }
 
+void add_slots(std::vector<std::string>& slots, const std::vector<std::string>& more) {
+    for (const std::string& slot : more)
+        if (!std::ranges::contains(slots, slot)) slots.push_back(slot);
+}
+
 Recollection newest_of(Recollection one, const Recollection& other) {
     const auto rank = [](const Recollection& of) { return std::tuple(!of.empty(), of.era, !of.names_only); };
     if (rank(one) != rank(other)) return rank(one) > rank(other) ? one : other;
@@ -111,6 +116,7 @@ Recollection newest_of(Recollection one, const Recollection& other) {
     } else if (other.leadership == one.leadership) {
         for (const auto& [name, url] : other.members)
             if (one.members[name].empty()) one.members[name] = url;
+        add_slots(one.retain_slots, other.retain_slots);
     }
     if (other.sync.modified > one.sync.modified) one.sync = other.sync;
     if (other.claim.modified > one.claim.modified) one.claim = other.claim;

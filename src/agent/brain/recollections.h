@@ -4,6 +4,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "cluster/model/cluster.h"
 #include "cluster/model/recollection.h"
@@ -14,6 +15,9 @@ namespace pgherd::agent {
 Recollection recall(Recollection before, const ClusterView& view, const std::string& scope);
 // Whether `view` lacks something that was in the store when this was recalled.
 bool outdates(const Recollection& recalled, const ClusterView& view);
+// Merges two lists of `retain_slots`. Neither says which is newer, and a slot too many only keeps WAL for a
+// while.
+void add_slots(std::vector<std::string>& slots, const std::vector<std::string>& more);
 // The newer of each record that two members of one cluster recall.
 Recollection newest_of(Recollection one, const Recollection& other);
 // Tells configurations apart. Empty if there is none.

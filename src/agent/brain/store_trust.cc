@@ -243,11 +243,12 @@ bool StoreTrust::is_rewritten(const std::string& key, std::optional<std::string>
 // WAL, and which members may have WAL. Returns true once the store shows them.
 bool StoreTrust::restore_status() {
     const Record* record = mirror_.record("status");
-    const bool is_lost = doubted_since_ && (!record || is_old(record->modified));
-    const bool can_restore = is_lost && (acknowledged_ || !mirror_.view()->status.retain_slots.empty());
-    if (!can_restore && !falls_short(stored_->status.acknowledged, acknowledged_)) return true;
-    StatusRecord status = mirror_.view()->status;
-    status.acknowledged = acknowledged_;
+    const bool is_swept = doubted_since_ && record && is_old(record->modified);
+    const StatusRecord stored = is_swept ? StatusRecord{} : stored_->status;
+    StatusRecord status = stored;
+    if (falls_short(stored.acknowledged, acknowledged_)) status.acknowledged = acknowledged_;
+    if (doubted_since_) add_slots(status.retain_slots, best().retain_slots);
+    if (write_status(status) == write_status(stored)) return true;
     replace("status", write_status(status));
     return false;
 }

@@ -72,6 +72,15 @@ TEST_F(Recollections, OfALaterEraCountMoreThanHigherRevisions) {
     EXPECT_EQ(newest_of(earlier, started().value()).sync.leader, MemberName("a"));
 }
 
+TEST_F(Recollections, OfOneLeadershipNameTheSlotsOfBoth) {
+    view.status.retain_slots = {"a", "b"};
+    see();
+    const Recollection earlier = started().value();
+    view.status.retain_slots = {"b", "c"};
+    see();
+    EXPECT_EQ(newest_of(earlier, started().value()).retain_slots, (std::vector<std::string>{"a", "b", "c"}));
+}
+
 TEST_F(Recollections, ForgetAMemberOnlyWhileALeaderRunsWithoutIt) {
     view.members[MemberName("c")].api_url = "http://c";
     see();
