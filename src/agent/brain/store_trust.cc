@@ -244,11 +244,13 @@ bool StoreTrust::is_rewritten(const std::string& key, std::optional<std::string>
 bool StoreTrust::restore_status() {
     const Record* record = mirror_.record("status");
     const bool is_swept = doubted_since_ && record && is_old(record->modified);
-    const StatusRecord stored = is_swept ? StatusRecord{} : stored_->status;
-    StatusRecord status = stored;
-    if (falls_short(stored.acknowledged, acknowledged_)) status.acknowledged = acknowledged_;
+    StatusRecord status = is_swept ? StatusRecord{} : stored_->status;
+    const std::size_t stored_slots = status.retain_slots.size();
     if (doubted_since_) add_slots(status.retain_slots, best().retain_slots);
-    if (write_status(status) == write_status(stored)) return true;
+    if (falls_short(status.acknowledged, acknowledged_))
+        status.acknowledged = acknowledged_;
+    else if (status.retain_slots.size() == stored_slots)
+        return true;
     replace("status", write_status(status));
     return false;
 }
