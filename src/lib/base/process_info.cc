@@ -1,5 +1,7 @@
 #include "lib/base/process_info.h"
 
+#include <cerrno>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <string>
@@ -14,6 +16,8 @@
 namespace pgherd {
 namespace {
 
+constexpr unsigned kExiting = 0x4;  // PF_EXITING, in the kernel's flags of a process
+
 Result<std::string> read_process_file(pid_t pid, std::string_view name) {
     return read_file(fmt::format("/proc/{}/{}", pid, name));
 }
@@ -25,14 +29,21 @@ std::optional<ProcessInfo> process_info(pid_t pid) {
     const auto name_end = text.rfind(')');  // the name may hold anything, also a ')'
     if (name_end == std::string::npos) return std::nullopt;
     ProcessInfo info{.pid = pid};
+    unsigned flags = 0;
     unsigned long long start = 0;
     const int fields =
         std::sscanf(text.c_str() + name_end + 1,
-                    " %c %d %d %d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d %*d %*d %*d %*d %llu",
-                    &info.state, &info.parent, &info.group, &info.session, &start);
+                    " %c %d %d %d %*d %*d %u %*u %*u %*u %*u %*u %*u %*d %*d %*d %*d %*d %*d %llu",
+                    &info.state, &info.parent, &info.group, &info.session, &flags, &start);
+    info.exiting = (flags & kExiting) != 0;
     info.start = start;
-    if (fields != 5) return std::nullopt;
+    if (fields != 6) return std::nullopt;
     return info;
+}
+
+bool is_exiting_or_gone(pid_t pid) {
+    if (const auto info = process_info(pid)) return info->exiting;
+    return ::kill(pid, 0) != 0 && errno == ESRCH;
 }
 
 std::vector<ProcessInfo> all_processes() {

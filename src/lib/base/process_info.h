@@ -19,10 +19,13 @@ struct ProcessInfo {
     pid_t group = 0;
     pid_t session = 0;
     char state = '?';         // 'Z' = dead, not reaped
+    bool exiting = false;     // set before its descriptors are closed, and stays set
     std::uint64_t start = 0;  // clock ticks since boot; with the number, it names a process for good
 };
 
 std::optional<ProcessInfo> process_info(pid_t pid);
+// True before any other process can notice the exit. False if that cannot be determined.
+bool is_exiting_or_gone(pid_t pid);
 // Gives nothing when /proc cannot be read.
 std::vector<ProcessInfo> all_processes();
 // The children of this process, which must have one thread. Those that have ended belong to them until they

@@ -14,11 +14,10 @@ namespace {
 // Clients that wait for a promotion have their turn first.
 constexpr Duration kAskForDefaultAfter = std::chrono::milliseconds(300);
 
-// A killed process loses its command line before others can learn of its end.
 bool goes_on(pid_t postmaster, const std::string& data_dir) {
     const auto lock = read_lock_file(data_dir);
     return lock && *lock && (*lock)->pid == postmaster && (*lock)->status == "ready" &&
-           !process_title(postmaster).empty();
+           !is_exiting_or_gone(postmaster);
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "lib/base/process_info.h"
 #include "postgres/host/mounts.h"
 #include "postgres/wal/discarded_wal.h"
 
@@ -95,6 +96,8 @@ Async<std::string> Monitor::query(std::unique_ptr<Connection>& session, Instant 
 Async<void> Monitor::ask_server(PostgresState& state, Instant deadline) {
     Loan loan(*this);
     PGHERD_CO_TRY(const std::string text, co_await query(loan.session, deadline));
+    // A session that outlives the postmaster and its WAL senders reports that no standby is streaming.
+    if (process_.gone() || is_exiting_or_gone(process_.pid())) co_return fail("the postmaster has exited");
     PGHERD_CO_TRY(const ServerFacts facts, observer_.read_answer(text, state));
     process_.confirm_role(!*state.in_recovery);
     if (*state.in_recovery && !observer_.infer_timeline(state)) {

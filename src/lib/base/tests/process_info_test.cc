@@ -56,7 +56,11 @@ TEST(ProcessInfo, IsReadBehindANameOfAnyCharacters) {
     EXPECT_GE(info->start, process_info(::getpid())->start);
     EXPECT_EQ(dead->state, 'Z');
     EXPECT_EQ(dead->start, info->start);
+    EXPECT_FALSE(info->exiting);
+    EXPECT_TRUE(dead->exiting);
     EXPECT_FALSE(process_info(child));
+    EXPECT_TRUE(is_exiting_or_gone(child));
+    EXPECT_FALSE(is_exiting_or_gone(::getpid()));
     for (const auto& list : {children, not_reaped})
         EXPECT_EQ(std::ranges::count(list, child, &ProcessInfo::pid), 1);
     EXPECT_EQ(std::ranges::count(own_children(), child, &ProcessInfo::pid), 0);

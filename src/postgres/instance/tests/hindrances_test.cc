@@ -225,6 +225,30 @@ TEST_F(HindranceTest, TellsWhatAClientGetsAndStopsAPostmasterThatHangs) {
     EXPECT_TRUE(one.observe().control.value().clean_shutdown());
 }
 
+TEST_F(HindranceTest, DiscardsAnAnswerThatArrivesAfterThePostmasterHasDied) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
+    ASSERT_NO_FATAL_FAILURE(begin_streaming(one, two));
+    ASSERT_TRUE(one.becomes([](const PostgresState& now) { return now.replication.size() == 1; }));
+    one.sql("CREATE TABLE t ()");  // invalidates the cached answer
+    const pid_t postmaster = one.postmaster(), sender = one.processes("walsender").at(0);
+    const auto sessions = one.processes("[local]");
+    ASSERT_FALSE(sessions.empty());
+
+    // A busy machine runs the WAL sender first, the agent's session next, and the guard last.
+    one.guard().kill(SIGSTOP);
+    for (const pid_t session : sessions) ::kill(session, SIGSTOP);
+    const auto state = one.get<PostgresState>([&](Done<PostgresState> done) {
+        one.postgres().observe(boottime_now() + 20s, std::move(done));
+        loop_.run_until([] { return false; }, 200ms);
+        ::kill(postmaster, SIGKILL);
+        EXPECT_TRUE(loop_.run_until([&] { return !testing::alive(sender); }, 10s));
+        for (const pid_t session : sessions) ::kill(session, SIGCONT);
+    });
+    one.guard().kill(SIGCONT);
+    ASSERT_DONE(state);
+    EXPECT_FALSE(state->primary()) << "with " << state->replication.size() << " standbys";
+}
+
 TEST_F(HindranceTest, StopsBesideSilentReceiversAndArchivesWhatRemains) {
     Member one(loop_, root_.path(), "one");
     const std::string archive = root_.path() + "/archive";
