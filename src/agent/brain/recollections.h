@@ -15,8 +15,8 @@ namespace pgherd::agent {
 Recollection recall(Recollection before, const ClusterView& view, const std::string& scope);
 // Whether `view` lacks something that was in the store when this was recalled.
 bool outdates(const Recollection& recalled, const ClusterView& view);
-// Merges two lists of `retain_slots`. Neither says which is newer. A slot too many errs on the safe side: its
-// member counts as absent with data.
+// Merges two lists of `retain_slots`. The lists do not show which is newer, so every slot is kept. An
+// obsolete slot only makes the agent assume that its member is absent and may have data.
 void add_slots(std::vector<std::string>& slots, const std::vector<std::string>& more);
 // The newer of each record that two members of one cluster recall.
 Recollection newest_of(Recollection one, const Recollection& other);

@@ -19,12 +19,13 @@ struct ProcessInfo {
     pid_t group = 0;
     pid_t session = 0;
     char state = '?';         // 'Z' = dead, not reaped
-    bool exiting = false;     // set before its descriptors are closed, and stays set
+    bool exiting = false;     // the kernel has begun to end it; also true for a zombie
     std::uint64_t start = 0;  // clock ticks since boot; with the number, it names a process for good
 };
 
 std::optional<ProcessInfo> process_info(pid_t pid);
-// True before any other process can notice the exit. False if that cannot be determined.
+// This becomes true before the kernel closes the process's descriptors, and so before its children notice the
+// exit. If /proc is unreadable, it is true only after the process has been reaped.
 bool is_exiting_or_gone(pid_t pid);
 // Gives nothing when /proc cannot be read.
 std::vector<ProcessInfo> all_processes();
