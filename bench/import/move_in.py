@@ -42,7 +42,7 @@ def settle(herd: LocalHerd) -> None:
 def dump_and_restore(source: imports.Source, herd: LocalHerd) -> float:
     """Without compression, which is fastest here."""
     herd.sql("create role app", "create database by_hand")
-    target = herd.dsn(more="dbname=by_hand target_session_attrs=read-write")
+    target = herd.primary_dsn("dbname=by_hand")
     with tempfile.TemporaryDirectory(prefix="pgherd-dump-") as folder:
         began = time.monotonic()
         for program, *words in (

@@ -244,7 +244,7 @@ def assert_same_contents(source, herd, but=()):
     """`but`: how lines of the dumps begin that may differ."""
     source.reopen()
     here, there = ([line for line in sorted_dump(dsn) if not line.startswith(but)]
-                   for dsn in (herd.dsn(more="dbname=shop target_session_attrs=read-write"), source.dsn()))
+                   for dsn in (herd.primary_dsn("dbname=shop"), source.dsn()))
     assert len(there) > 20
     assert here == there, f"only on the source: {sorted(set(there) - set(here))[:20]}\nonly here: {sorted(set(here) - set(there))[:20]}"
 

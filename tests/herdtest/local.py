@@ -174,6 +174,12 @@ class LocalHerd:
         return (f"host={','.join(['127.0.0.1'] * len(ports))} port={','.join(ports)} user=postgres dbname=postgres"
                 f" passfile={self.directory}/pgpass {more}")
 
+    def primary_dsn(self, more=""):
+        """Lists the primary first, because libpq gives up at a standby that has not yet replayed a new database, role or password."""
+        writable = "target_session_attrs=read-write"
+        port = int(self.psql(self.dsn(more=writable), "show port"))
+        return self.dsn(members=sorted(self.ports, key=lambda name: self.ports[name]["port"] != port), more=f"{writable} {more}")
+
     def psql(self, dsn, sql):
         done = subprocess.run([paths.psql(), "-XAtq", "-v", "ON_ERROR_STOP=1", "-c", sql, dsn],
                               capture_output=True, text=True, timeout=60)
@@ -183,7 +189,8 @@ class LocalHerd:
 
     def sql(self, *commands, database="postgres"):
         """The answer to the last one."""
-        return [self.psql(self.dsn(more=f"target_session_attrs=read-write dbname={database}"), command) for command in commands][-1]
+        dsn = self.dsn(more="target_session_attrs=read-write") if database == "postgres" else self.primary_dsn(f"dbname={database}")
+        return [self.psql(dsn, command) for command in commands][-1]
 
     def now(self):
         return self.sql("select clock_timestamp()")

@@ -10,7 +10,7 @@ class TenantHerd(LocalHerd):
         super().write_document(**{"pooler": True, **document})
 
     def direct(self, user, database, more=""):
-        return self.dsn(more=f"target_session_attrs=read-write user={user} dbname={database} connect_timeout=20 {more}")
+        return self.primary_dsn(f"user={user} dbname={database} connect_timeout=20 {more}")
 
     def pooled(self, user, database, more="", member="member-1", readers=False):
         port = self.ports[member]["pooler_port"] + readers

@@ -191,7 +191,7 @@ def test_each_answer_is_the_same_or_the_session_ends():
         for each in (reference, herd):
             each.sql("create role web", "grant web to app")
             each.sql("create function scoped() returns int language sql set scoped.flag = 1 as 'select 1'", database="app")
-            each.psql(each.dsn(more="target_session_attrs=read-write dbname=app user=app"), SCHEMA)
+            each.psql(each.primary_dsn("dbname=app user=app"), SCHEMA)
         total, differences = soaks.length(200, 10_000), []
         outcomes = [outcome for first in range(0, total, AT_ONCE)
                     for outcome in one_switchover(reference, herd, range(first, first + AT_ONCE), differences)]
