@@ -235,7 +235,10 @@ Async<void> Startup::start(StartSpec spec, Duration timeout) {
     PGHERD_CO_CHECK(remove_dangling_timelines(host_.data_dir()));
     if (spec.standby && !spec.upstream.none()) PGHERD_CO_CHECK(extend_short_wal_files(host_.data_dir()));
     PGHERD_CO_CHECK(complete_first_wal_files(host_.data_dir()));
-    if (spec.own_wal_first) PGHERD_CO_CHECK(forget_later_timelines(host_.data_dir()));
+    PGHERD_CO_TRY(const bool from_backup, is_there(host_.data_dir() + "/backup_label"));
+    if (spec.own_wal_first ||
+        (spec.standby && !from_backup && has_wal_past_newest_fork(host_.data_dir()).value_or(false)))
+        PGHERD_CO_CHECK(forget_later_timelines(host_.data_dir()));
     configuration_.set_spec(spec);
     // With standby.signal it has no effect, but it would survive the promotion.
     if (configuration_.custom_recovery().empty())

@@ -36,6 +36,16 @@ bool knows_no_later_timeline(const std::string& data_dir, Timeline streamed) {
     return streamed.known() && newest && *newest <= streamed;
 }
 
+// Where a later timeline's WAL file is missing, PostgreSQL reads that of an earlier one, even past the fork.
+// It then receives WAL of the later timeline, which it can never replay.
+bool has_missed_fork(const std::string& data_dir, WalPosition replayed, Timeline received) {
+    if (!replayed.timeline.known() || replayed.timeline >= received) return false;
+    const auto history = read_history(data_dir, received);
+    return history && std::ranges::any_of(*history, [&](const HistoryLine& line) {
+               return line.timeline == replayed.timeline && line.lsn < replayed.lsn;
+           });
+}
+
 }  // namespace
 
 // No SQL function reports it.
@@ -134,9 +144,12 @@ Result<ServerFacts> Observer::read_answer(const std::string& text, PostgresState
 }
 
 bool Observer::infer_timeline(PostgresState& state) {
-    if (state.streaming())
-        seen_timeline_ = std::max(seen_timeline_, state.timeline);
-    else if (knows_no_later_timeline(host_.data_dir(), seen_timeline_))
+    if (state.streaming()) {
+        // The first timeline has no fork that could have been missed.
+        if (state.timeline == Timeline{1}) seen_timeline_ = std::max(seen_timeline_, state.timeline);
+        return state.timeline <= seen_timeline_;
+    }
+    if (knows_no_later_timeline(host_.data_dir(), seen_timeline_))
         state.timeline = seen_timeline_;
     else if (identified_.replayed == state.replayed && state.replayed.valid())  // nothing was replayed since
         state.timeline = std::max(identified_.timeline, seen_timeline_);
@@ -154,7 +167,14 @@ asio::awaitable<void> Observer::ask_timeline(Result<std::unique_ptr<sql::Connect
             identified_ = {state.replayed, replayed};
         }
     }
-    state.timeline = std::max(replayed, seen_timeline_);
+    if (state.streaming() && has_missed_fork(host_.data_dir(), {replayed, state.replayed}, state.timeline)) {
+        state.receiver->streaming = false;
+        state.position = state.replayed;
+    }
+    if (state.streaming())
+        seen_timeline_ = state.timeline;
+    else
+        state.timeline = std::max(replayed, seen_timeline_);
 }
 
 Status Observer::look_at_timelines(PostgresState& state) const {

@@ -226,6 +226,18 @@ Result<OwnWal> read_wal_beyond_fork(const std::string& data_dir, const Switchpoi
     return own;
 }
 
+Result<bool> has_wal_past_newest_fork(const std::string& data_dir) {
+    PGHERD_TRY(const WalDirectory wal, read_own_history(data_dir));
+    PGHERD_TRY(const Timeline newest, newest_timeline(data_dir));
+    if (wal.file_size == 0 || newest <= wal.beginnings.back().timeline) return false;
+    PGHERD_TRY(const std::vector<HistoryLine> history, read_history(data_dir, newest));
+    Switchpoints switchpoints;
+    for (const HistoryLine& line : history) switchpoints.emplace_back(line.timeline, line.lsn);
+    const auto fork = fork_of(wal.beginnings, std::move(switchpoints), newest);
+    StoredPages pages(wal);
+    return fork && WalReader(std::ref(pages), wal.file_size, *fork).next();
+}
+
 Status forget_later_timelines(const std::string& data_dir) {
     PGHERD_TRY(const WalDirectory wal, read_own_history(data_dir));
     while (true) {

@@ -1,6 +1,7 @@
 // What is read from the WAL that a real PostgreSQL has written, before and after damage.
 #include <gtest/gtest.h>
 
+#include "postgres/host/log_rotation.h"
 #include "postgres/instance/tests/member.h"
 #include "postgres/wal/wal_files.h"
 
@@ -153,6 +154,45 @@ TEST_F(StoredWalTest, IsReplayedToItsEndAlthoughTheArchiveHasALaterTimeline) {
     ASSERT_DONE(one_.act(
         [&](Done<void> done) { one_.postgres().start({.own_wal_first = true}, 20s, std::move(done)); }));
     EXPECT_EQ(one_.sql("TABLE kept"), "1");
+}
+
+TEST_F(StoredWalTest, IsReplayedOnItsOwnTimelineIfItRunsPastTheForkOfALaterOne) {
+    fork();
+    one_.sql("CREATE TABLE own AS SELECT 1");
+    ASSERT_DONE(one_.stop(StopMode::immediate));
+    std::filesystem::create_hard_link(two_.data_dir() + "/pg_wal/00000002.history",
+                                      one_.data_dir() + "/pg_wal/00000002.history");
+    ASSERT_DONE(one_.start_standby(two_.upstream()));
+    EXPECT_TRUE(one_.becomes([&](const PostgresState&) {
+        return testing::content(server_log_path(one_.config())).contains("before current recovery point");
+    }));
+    EXPECT_EQ(one_.observe().timeline, Timeline{1});
+    EXPECT_EQ(own_commits(), Timeline{1});
+}
+
+TEST_F(StoredWalTest, AStandbyThatHasReplayedPastAForkIsNotOnTheTimelineThatItReceives) {
+    fork();
+    const Lsn own = write(50000);
+    ASSERT_DONE(one_.stop(StopMode::immediate));
+    one_.instance().dynamic.parameters["restore_command"] =
+        "test %f = 00000002.history && cp " + two_.data_dir() + "/pg_wal/%f %p";
+    one_.postgres().configure(one_.instance());
+    ASSERT_DONE(one_.start_standby(two_.upstream()));
+    ASSERT_TRUE(one_.becomes([](const PostgresState& now) {
+        return now.receiver && now.receiver->timeline == Timeline{2} && now.receiver->latest_end.valid();
+    }));
+    const PostgresState state = one_.observe();
+    EXPECT_GT(state.replayed, own);
+    EXPECT_EQ(state.timeline, Timeline{1});
+    EXPECT_FALSE(state.streaming());
+
+    two_.sql("CREATE TABLE theirs AS SELECT 1; CHECKPOINT");
+    ASSERT_DONE(one_.stop(StopMode::fast));
+    ASSERT_DONE(one_.rewind(two_.upstream()));
+    ASSERT_DONE(one_.start_standby(two_.upstream()));
+    EXPECT_TRUE(one_.becomes([&](const PostgresState& now) {
+        return now.streaming() && now.timeline == Timeline{2} && one_.sql("TABLE theirs") == "1";
+    }));
 }
 
 TEST_F(StoredWalTest, IsNotOnATimelineWhosePromotionHasWrittenNoRecord) {
