@@ -17,6 +17,9 @@ namespace pgherd::postgres {
 
 namespace {
 
+// Each refused login leaves a line in PostgreSQL's log.
+constexpr Duration kConfirmAgain = std::chrono::seconds(10);
+
 bool same_value(const std::string& a, const std::string& b) {
     if (iequals(a, b)) return true;
     const auto first = parse_int(a), second = parse_int(b);
@@ -44,6 +47,11 @@ bool has_missed_fork(const std::string& data_dir, WalPosition replayed, Timeline
     return history && std::ranges::any_of(*history, [&](const HistoryLine& line) {
                return line.timeline == replayed.timeline && line.lsn < replayed.lsn;
            });
+}
+
+void disregard_received_wal(PostgresState& state) {
+    if (state.receiver) state.receiver->streaming = false;
+    state.position = state.received = state.replayed;
 }
 
 }  // namespace
@@ -135,6 +143,7 @@ void Observer::note_own_wal(PostgresState& state) {
 
 Result<ServerFacts> Observer::read_answer(const std::string& text, PostgresState& state) {
     PGHERD_TRY(ServerFacts facts, read_observation(text, state));
+    if (missed_fork_ && state.standby()) disregard_received_wal(state);
     note_own_wal(state);
     cache_.note_answer(text, facts, state);
     state.settings_read = !facts.loaded || *facts.loaded >= process_.settings_changed();
@@ -147,7 +156,7 @@ bool Observer::infer_timeline(PostgresState& state) {
     if (state.streaming()) {
         // The first timeline has no fork that could have been missed.
         if (state.timeline == Timeline{1}) seen_timeline_ = std::max(seen_timeline_, state.timeline);
-        return state.timeline <= seen_timeline_;
+        return state.timeline <= seen_timeline_ && boottime_now() < confirm_timeline_at_;
     }
     if (knows_no_later_timeline(host_.data_dir(), seen_timeline_))
         state.timeline = seen_timeline_;
@@ -167,14 +176,14 @@ asio::awaitable<void> Observer::ask_timeline(Result<std::unique_ptr<sql::Connect
             identified_ = {state.replayed, replayed};
         }
     }
-    if (state.streaming() && has_missed_fork(host_.data_dir(), {replayed, state.replayed}, state.timeline)) {
-        state.receiver->streaming = false;
-        state.position = state.replayed;
+    if (state.streaming()) {
+        missed_fork_ = has_missed_fork(host_.data_dir(), {replayed, state.replayed}, state.timeline);
+        seen_timeline_ = missed_fork_ ? replayed : std::max(seen_timeline_, state.timeline);
+        confirm_timeline_at_ = replayed.known() ? Instant::max() : after(kConfirmAgain);
+        if (!missed_fork_) co_return;
+        disregard_received_wal(state);
     }
-    if (state.streaming())
-        seen_timeline_ = state.timeline;
-    else
-        state.timeline = std::max(replayed, seen_timeline_);
+    state.timeline = std::max(replayed, seen_timeline_);
 }
 
 Status Observer::look_at_timelines(PostgresState& state) const {
@@ -238,6 +247,8 @@ void Observer::finish(PostgresState& state) {
 void Observer::forget_server() {
     seen_timeline_ = {};
     identified_ = {};
+    confirm_timeline_at_ = Instant::max();
+    missed_fork_ = false;
     standbys_.clear();
 }
 

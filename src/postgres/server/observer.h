@@ -100,6 +100,8 @@ class Observer {
         has_read_own_wal_;    // `sessions_since` of the server that has replayed its own WAL
     Timeline seen_timeline_;  // on which the server last streamed
     Identified identified_;   // the last result of IDENTIFY_SYSTEM
+    Instant confirm_timeline_at_ = Instant::max();  // set while `seen_timeline_` is only the WAL receiver's
+    bool missed_fork_ = false;                      // the server receives a timeline that it cannot replay
 };
 
 }  // namespace pgherd::postgres

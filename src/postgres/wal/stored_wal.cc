@@ -143,6 +143,17 @@ bool has_wal_after(const WalDirectory& wal, WalPosition position) {
     });
 }
 
+Result<bool> is_unreachable(const std::string& data_dir, const ControlData& control, Timeline later) {
+    if (later <= std::max(control.timeline, control.min_recovery_timeline)) return false;
+    PGHERD_TRY(const std::vector<HistoryLine> history, read_history(data_dir, later));
+    const auto left_at = [&](Timeline timeline) {
+        const auto line = std::ranges::find(history, timeline, &HistoryLine::timeline);
+        return line == history.end() ? Lsn() : line->lsn;
+    };
+    return control.checkpoint >= left_at(control.timeline) ||
+           control.min_recovery_end > left_at(control.min_recovery_timeline);
+}
+
 }  // namespace
 
 Result<WalOnDisk> read_stored_wal(const std::string& data_dir, const ControlData& control,
@@ -194,6 +205,8 @@ Result<Surplus> surplus_over(const std::string& data_dir, const ControlData& con
                              const UpstreamHistory& other) {
     PGHERD_TRY(const WalDirectory wal, read_own_history(data_dir));
     if (wal.file_size == 0) return Surplus::unknown;
+    PGHERD_TRY(const bool missed_fork, is_unreachable(data_dir, control, wal.beginnings.back().timeline));
+    if (missed_fork) return Surplus::unknown;
     PGHERD_TRY(const Timeline own, timeline_with_own_commits(data_dir, other.switchpoints, other.timeline));
     if (own.known()) return Surplus::diverged_commits;
     const Lsn applied = std::max(control.checkpoint, control.min_recovery_end);
@@ -249,14 +262,7 @@ Status forget_later_timelines(const std::string& data_dir) {
 
 Result<bool> is_newest_timeline_unreachable(const std::string& data_dir, const ControlData& control) {
     PGHERD_TRY(const Timeline newest, newest_timeline(data_dir));
-    if (newest <= std::max(control.timeline, control.min_recovery_timeline)) return false;
-    PGHERD_TRY(const std::vector<HistoryLine> history, read_history(data_dir, newest));
-    const auto left_at = [&](Timeline timeline) {
-        const auto line = std::ranges::find(history, timeline, &HistoryLine::timeline);
-        return line == history.end() ? Lsn() : line->lsn;
-    };
-    return control.checkpoint >= left_at(control.timeline) ||
-           control.min_recovery_end > left_at(control.min_recovery_timeline);
+    return is_unreachable(data_dir, control, newest);
 }
 
 Status forget_unreachable_timelines(const std::string& data_dir, const ControlData& control) {

@@ -172,7 +172,7 @@ TEST_F(StoredWalTest, IsReplayedOnItsOwnTimelineIfItRunsPastTheForkOfALaterOne) 
 
 TEST_F(StoredWalTest, AStandbyThatHasReplayedPastAForkIsNotOnTheTimelineThatItReceives) {
     fork();
-    const Lsn own = write(50000);
+    const Lsn own = write(1 << 20);  // more than the other timeline has, so the WAL receiver waits
     ASSERT_DONE(one_.stop(StopMode::immediate));
     one_.instance().dynamic.parameters["restore_command"] =
         "test %f = 00000002.history && cp " + two_.data_dir() + "/pg_wal/%f %p";
@@ -186,9 +186,17 @@ TEST_F(StoredWalTest, AStandbyThatHasReplayedPastAForkIsNotOnTheTimelineThatItRe
     EXPECT_EQ(state.timeline, Timeline{1});
     EXPECT_FALSE(state.streaming());
 
-    two_.sql("CREATE TABLE theirs AS SELECT 1; CHECKPOINT");
+    two_.sql("CREATE TABLE theirs AS SELECT 1");
+    two_.sql("SELECT pg_logical_emit_message(true, 'test', repeat('x', 2 << 20)); CHECKPOINT");
+    EXPECT_TRUE(one_.becomes([&](const PostgresState&) {
+        return one_.sql("SELECT pg_last_wal_receive_lsn() > pg_last_wal_replay_lsn()") == "t";
+    }));
+    EXPECT_EQ(one_.observe().received, state.replayed);
+    EXPECT_EQ(one_.observe().position, state.replayed);
+
     ASSERT_DONE(one_.stop(StopMode::fast));
     ASSERT_DONE(one_.rewind(two_.upstream()));
+    EXPECT_TRUE(one_.observe().discarded_wal.contains("1 commit")) << one_.observe().discarded_wal;
     ASSERT_DONE(one_.start_standby(two_.upstream()));
     EXPECT_TRUE(one_.becomes([&](const PostgresState& now) {
         return now.streaming() && now.timeline == Timeline{2} && one_.sql("TABLE theirs") == "1";
