@@ -15,9 +15,10 @@ def test_the_successor_has_what_the_primary_had_in_its_cache():
         def sql(*statements):
             return herd.sql(*statements, database=r"'o\'dd shop'")
         herd.sql('''create database "o'dd shop"''')
+        # Since PostgreSQL 16, CREATE TABLE AS leaves empty blocks that the standby does not have.
         sql("create extension pg_buffercache", "create extension pg_prewarm", "create table audit (tag text)",
-            "create table hot as select generate_series(1, 100000) as id", "create index on hot (id)", "create table cold as table hot",
-            "create unlogged table scratch as table hot",
+            "create table hot (id int); insert into hot select generate_series(1, 100000)", "create index on hot (id)",
+            "create table cold as table hot", "create unlogged table scratch as table hot",
             "create function audit() returns event_trigger language plpgsql as $$ begin insert into public.audit values (tg_tag); end $$",
             "create event trigger audit on ddl_command_end execute function audit()", "checkpoint")
         wait_for("the standby", lambda: herd.sql("select replay_lsn = pg_current_wal_lsn() from pg_stat_replication") == "t")
