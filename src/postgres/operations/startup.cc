@@ -73,23 +73,27 @@ Async<void> Startup::await_ready(Instant deadline, std::optional<ControlData> co
     LockFileWatch watch(runtime_.loop(), host_.data_dir(), process_.changed());
     const int interrupts = interrupts_;
     const Instant slow_from = after(seconds(1));
+    bool is_stopping = false;
     while (true) {
         if (process_.gone())
             co_return fail(fmt::format("cannot start PostgreSQL: it {}", process_.why_it_ended()));
         const auto lock = read_lock_file(host_.data_dir());
-        if (lock && *lock && (*lock)->pid == process_.status().postmaster_pid &&
-            ((*lock)->status == "ready" || (*lock)->status == "standby"))
-            co_return Status{};
-        if (interrupts_ != interrupts) co_return fail(ErrorCode::cancelled, "the start was canceled");
-        if (boottime_now() >= deadline)
-            co_return fail(ErrorCode::timeout, "PostgreSQL is not yet accepting connections");
-        if (control && boottime_now() >= slow_from &&
-            is_newest_timeline_unreachable(host_.data_dir(), *control).value_or(false)) {
+        const bool is_ready = lock && *lock && (*lock)->pid == process_.status().postmaster_pid &&
+                              ((*lock)->status == "ready" || (*lock)->status == "standby");
+        // The archive may have supplied a history file that this standby cannot follow.
+        if (control && !is_stopping &&
+            (is_ready ? has_wal_past_newest_fork(host_.data_dir()).value_or(false)
+                      : boottime_now() >= slow_from &&
+                            is_newest_timeline_unreachable(host_.data_dir(), *control).value_or(false))) {
             log_.warning("timeline-unreachable",
                          "restarting PostgreSQL, which cannot reach the newest timeline");
             PGHERD_CO_CHECK(co_await process_.send_signal(SIGINT));
-            control.reset();
+            is_stopping = true;
         }
+        if (is_ready && !is_stopping) co_return Status{};
+        if (interrupts_ != interrupts) co_return fail(ErrorCode::cancelled, "the start was canceled");
+        if (boottime_now() >= deadline)
+            co_return fail(ErrorCode::timeout, "PostgreSQL is not yet accepting connections");
         replay_.watch_archive();
         co_await watch.wait(std::min(deadline, after(milliseconds(250))));
     }
@@ -170,7 +174,9 @@ Async<void> Startup::return_to_own_timeline() {
     PGHERD_CO_TRY(const bool from_backup, is_there(host_.data_dir() + "/backup_label"));
     if (from_backup) co_return fail("the instance starts from a backup");
     PGHERD_CO_TRY(const ControlData control, co_await control_.read());
-    co_return forget_unreachable_timelines(host_.data_dir(), control);
+    PGHERD_CO_CHECK(forget_unreachable_timelines(host_.data_dir(), control));
+    if (!has_wal_past_newest_fork(host_.data_dir()).value_or(false)) co_return Status{};
+    co_return forget_later_timelines(host_.data_dir());
 }
 
 // A single failure is no evidence against the settings, so they get a second attempt.

@@ -143,7 +143,8 @@ void Observer::note_own_wal(PostgresState& state) {
 
 Result<ServerFacts> Observer::read_answer(const std::string& text, PostgresState& state) {
     PGHERD_TRY(ServerFacts facts, read_observation(text, state));
-    if (missed_fork_ && state.standby()) disregard_received_wal(state);
+    if (missed_fork_ && missed_fork_ == state.sessions_since && state.standby())
+        disregard_received_wal(state);
     note_own_wal(state);
     cache_.note_answer(text, facts, state);
     state.settings_read = !facts.loaded || *facts.loaded >= process_.settings_changed();
@@ -153,10 +154,11 @@ Result<ServerFacts> Observer::read_answer(const std::string& text, PostgresState
 }
 
 bool Observer::infer_timeline(PostgresState& state) {
+    if (confirm_timeline_at_ && boottime_now() >= *confirm_timeline_at_) return false;
     if (state.streaming()) {
         // The first timeline has no fork that could have been missed.
         if (state.timeline == Timeline{1}) seen_timeline_ = std::max(seen_timeline_, state.timeline);
-        return state.timeline <= seen_timeline_ && boottime_now() < confirm_timeline_at_;
+        return state.timeline <= seen_timeline_;
     }
     if (knows_no_later_timeline(host_.data_dir(), seen_timeline_))
         state.timeline = seen_timeline_;
@@ -176,14 +178,16 @@ asio::awaitable<void> Observer::ask_timeline(Result<std::unique_ptr<sql::Connect
             identified_ = {state.replayed, replayed};
         }
     }
-    if (state.streaming()) {
-        missed_fork_ = has_missed_fork(host_.data_dir(), {replayed, state.replayed}, state.timeline);
-        seen_timeline_ = missed_fork_ ? replayed : std::max(seen_timeline_, state.timeline);
-        confirm_timeline_at_ = replayed.known() ? Instant::max() : after(kConfirmAgain);
-        if (!missed_fork_) co_return;
-        disregard_received_wal(state);
+    if (state.streaming()) seen_timeline_ = std::max(seen_timeline_, state.timeline);
+    if (state.streaming() || confirm_timeline_at_) {
+        confirm_timeline_at_ = replayed.known() ? std::nullopt : std::optional(after(kConfirmAgain));
+        if (has_missed_fork(host_.data_dir(), {replayed, state.replayed}, seen_timeline_)) {
+            missed_fork_ = state.sessions_since;
+            seen_timeline_ = replayed;
+            disregard_received_wal(state);
+        }
     }
-    state.timeline = std::max(replayed, seen_timeline_);
+    if (!state.streaming()) state.timeline = std::max(replayed, seen_timeline_);
 }
 
 Status Observer::look_at_timelines(PostgresState& state) const {
@@ -247,8 +251,7 @@ void Observer::finish(PostgresState& state) {
 void Observer::forget_server() {
     seen_timeline_ = {};
     identified_ = {};
-    confirm_timeline_at_ = Instant::max();
-    missed_fork_ = false;
+    confirm_timeline_at_.reset();
     standbys_.clear();
 }
 

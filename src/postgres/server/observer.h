@@ -98,10 +98,10 @@ class Observer {
     std::string told_unreadable_;  // the last reason logged
     std::optional<WallTime>
         has_read_own_wal_;    // `sessions_since` of the server that has replayed its own WAL
-    Timeline seen_timeline_;  // on which the server last streamed
+    Timeline seen_timeline_;  // on which the server last streamed WAL that it can replay
     Identified identified_;   // the last result of IDENTIFY_SYSTEM
-    Instant confirm_timeline_at_ = Instant::max();  // set while `seen_timeline_` is only the WAL receiver's
-    bool missed_fork_ = false;                      // the server receives a timeline that it cannot replay
+    std::optional<Instant> confirm_timeline_at_;  // set while `seen_timeline_` is unconfirmed
+    std::optional<WallTime> missed_fork_;  // `sessions_since` of the server that has replayed past a fork
 };
 
 }  // namespace pgherd::postgres

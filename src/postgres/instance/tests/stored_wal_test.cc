@@ -171,36 +171,55 @@ TEST_F(StoredWalTest, IsReplayedOnItsOwnTimelineIfItRunsPastTheForkOfALaterOne) 
 }
 
 TEST_F(StoredWalTest, AStandbyThatHasReplayedPastAForkIsNotOnTheTimelineThatItReceives) {
+    Member three{loop_, root_.path(), "three"};
+    ASSERT_DONE(three.clone(one_.upstream()));
     fork();
     const Lsn own = write(1 << 20);  // more than the other timeline has, so the WAL receiver waits
     ASSERT_DONE(one_.stop(StopMode::immediate));
-    one_.instance().dynamic.parameters["restore_command"] =
-        "test %f = 00000002.history && cp " + two_.data_dir() + "/pg_wal/%f %p";
-    one_.postgres().configure(one_.instance());
-    ASSERT_DONE(one_.start_standby(two_.upstream()));
-    ASSERT_TRUE(one_.becomes([](const PostgresState& now) {
+    std::filesystem::create_hard_link(two_.data_dir() + "/pg_wal/00000002.history",
+                                      one_.data_dir() + "/pg_wal/00000002.history");
+    three.instance().dynamic.parameters["restore_command"] = "cp " + one_.data_dir() + "/pg_wal/%f %p";
+    three.postgres().configure(three.instance());
+    ASSERT_DONE(three.start_standby(two_.upstream()));
+    ASSERT_TRUE(three.becomes([](const PostgresState& now) {
         return now.receiver && now.receiver->timeline == Timeline{2} && now.receiver->latest_end.valid();
     }));
-    const PostgresState state = one_.observe();
+    const PostgresState state = three.observe();
     EXPECT_GT(state.replayed, own);
     EXPECT_EQ(state.timeline, Timeline{1});
     EXPECT_FALSE(state.streaming());
 
     two_.sql("CREATE TABLE theirs AS SELECT 1");
     two_.sql("SELECT pg_logical_emit_message(true, 'test', repeat('x', 2 << 20)); CHECKPOINT");
-    EXPECT_TRUE(one_.becomes([&](const PostgresState&) {
-        return one_.sql("SELECT pg_last_wal_receive_lsn() > pg_last_wal_replay_lsn()") == "t";
+    EXPECT_TRUE(three.becomes([&](const PostgresState&) {
+        return three.sql("SELECT pg_last_wal_receive_lsn() > pg_last_wal_replay_lsn()") == "t";
     }));
-    EXPECT_EQ(one_.observe().received, state.replayed);
-    EXPECT_EQ(one_.observe().position, state.replayed);
+    EXPECT_EQ(three.observe().received, state.replayed);
+    EXPECT_EQ(three.observe().position, state.replayed);
 
-    ASSERT_DONE(one_.stop(StopMode::fast));
-    ASSERT_DONE(one_.rewind(two_.upstream()));
-    EXPECT_TRUE(one_.observe().discarded_wal.contains("1 commit")) << one_.observe().discarded_wal;
-    ASSERT_DONE(one_.start_standby(two_.upstream()));
-    EXPECT_TRUE(one_.becomes([&](const PostgresState& now) {
-        return now.streaming() && now.timeline == Timeline{2} && one_.sql("TABLE theirs") == "1";
+    ASSERT_DONE(three.stop(StopMode::fast));
+    three.instance().dynamic.parameters.erase("restore_command");
+    three.postgres().configure(three.instance());
+    ASSERT_DONE(three.rewind(two_.upstream()));
+    EXPECT_TRUE(three.observe().discarded_wal.contains("1 commit")) << three.observe().discarded_wal;
+    ASSERT_DONE(three.start_standby(two_.upstream()));
+    EXPECT_TRUE(three.becomes([&](const PostgresState& now) {
+        return now.streaming() && now.timeline == Timeline{2} && three.sql("TABLE theirs") == "1";
     }));
+}
+
+TEST_F(StoredWalTest, IsNotCreditedToALaterTimelineFromTheArchiveByAPromotion) {
+    fork();
+    write(100);
+    ASSERT_DONE(one_.stop(StopMode::immediate));
+    one_.instance().dynamic.parameters["restore_command"] =
+        "test %f = 00000002.history && cp " + two_.data_dir() + "/pg_wal/%f %p";
+    one_.postgres().configure(one_.instance());
+    const Lsn end = recovered();
+    ASSERT_DONE(one_.promote({3}));
+    const std::vector<HistoryLine> history = one_.observe().timeline_history;
+    ASSERT_EQ(history.size(), 1U);
+    EXPECT_EQ((WalPosition{history[0].timeline, history[0].lsn}), (WalPosition{{1}, end}));
 }
 
 TEST_F(StoredWalTest, IsNotOnATimelineWhosePromotionHasWrittenNoRecord) {
