@@ -231,7 +231,7 @@ def at_backup_port(world, party, port):
     certificate, key = party.certificate or world.parties["Anyone who can reach port 8008"].certificate
     config = json.loads(ask(world, party, 8008, "GET /steward")[1])["backup"]["files"]["config"]
     done = subprocess.run(party.host.command([
-        "env", "PGBACKREST_ALLOW_ROOT=y",  # Older versions refuse the option, but only warn of the variable.
+        "env", "PGBACKREST_ALLOW_ROOT=y",  # pgBackRest 2.60 needs this. Older versions ignore it, but reject --allow-root.
         "pgbackrest", "repo-ls", "--no-config", "--stanza=shop", f"--repo1-host={world.standby.host.address}", "--repo1-host-type=tls",
         f"--repo1-host-port={port}", f"--repo1-host-ca-file={world.standby.root}/etc/pgherd/tls/ca.crt", f"--repo1-host-config={config}",
         f"--repo1-host-cert-file={certificate}", f"--repo1-host-key-file={key}"]), capture_output=True, text=True, timeout=90, check=False)

@@ -79,7 +79,8 @@ Async<UpstreamHistory> Histories::upstream_history(Upstream upstream, Instant de
 
 Async<bool> Histories::set_own_wal_aside(Upstream source) {
     PGHERD_CO_TRY(const ControlData control, co_await control_.read());
-    // WAL files of a timeline whose fork the standby has missed would pass for its own.
+    // A standby that has replayed past a fork may have received WAL files of the later timeline. Without
+    // that timeline's history file, they are not mistaken for the standby's own WAL.
     PGHERD_CO_CHECK(forget_unreachable_timelines(host_.data_dir(), control));
     PGHERD_CO_TRY(const UpstreamHistory history,
                   co_await upstream_history(source, after(std::chrono::seconds(5))));

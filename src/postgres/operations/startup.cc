@@ -73,6 +73,13 @@ Async<void> Startup::await_ready(Instant deadline, std::optional<ControlData> co
     LockFileWatch watch(runtime_.loop(), host_.data_dir(), process_.changed());
     const int interrupts = interrupts_;
     const Instant slow_from = after(seconds(1));
+    // The archive may supply a history file that this standby cannot follow. The standby then either never
+    // becomes ready, or replays its own WAL past the fork.
+    const auto cannot_follow_newest_timeline = [&](bool is_ready) {
+        if (is_ready) return has_wal_past_newest_fork(host_.data_dir()).value_or(false);
+        return boottime_now() >= slow_from &&
+               is_newest_timeline_unreachable(host_.data_dir(), *control).value_or(false);
+    };
     bool is_stopping = false;
     while (true) {
         if (process_.gone())
@@ -80,11 +87,7 @@ Async<void> Startup::await_ready(Instant deadline, std::optional<ControlData> co
         const auto lock = read_lock_file(host_.data_dir());
         const bool is_ready = lock && *lock && (*lock)->pid == process_.status().postmaster_pid &&
                               ((*lock)->status == "ready" || (*lock)->status == "standby");
-        // The archive may have supplied a history file that this standby cannot follow.
-        if (control && !is_stopping &&
-            (is_ready ? has_wal_past_newest_fork(host_.data_dir()).value_or(false)
-                      : boottime_now() >= slow_from &&
-                            is_newest_timeline_unreachable(host_.data_dir(), *control).value_or(false))) {
+        if (control && !is_stopping && cannot_follow_newest_timeline(is_ready)) {
             log_.warning("timeline-unreachable",
                          "restarting PostgreSQL, which cannot reach the newest timeline");
             PGHERD_CO_CHECK(co_await process_.send_signal(SIGINT));

@@ -17,7 +17,7 @@ namespace pgherd::postgres {
 
 namespace {
 
-// Each refused login leaves a line in PostgreSQL's log.
+// How soon a failed check of the replayed timeline is repeated. PostgreSQL logs each refused login.
 constexpr Duration kConfirmAgain = std::chrono::seconds(10);
 
 bool same_value(const std::string& a, const std::string& b) {

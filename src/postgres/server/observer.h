@@ -46,7 +46,7 @@ class Observer {
     Result<ServerFacts> read_answer(const std::string& text, PostgresState& state);
     // For a standby. Returns false if only ask_timeline() can determine the timeline.
     bool infer_timeline(PostgresState& state);
-    // `session` is a replication session. If it could not be opened, the WAL receiver is believed.
+    // `session` is a replication session. If it could not be opened, the last received timeline is used.
     asio::awaitable<void> ask_timeline(Result<std::unique_ptr<sql::Connection>> session, PostgresState& state,
                                        Instant deadline);
     void read_history_files(PostgresState& state);

@@ -41,7 +41,8 @@ Result<OwnWal> read_wal_beyond_fork(const std::string& data_dir, const Switchpoi
 // Whether the newest history file is of a timeline that branches off before the end of the instance's WAL.
 // A standby that lacks that timeline's WAL replays its own past the fork, and then asks for that timeline.
 Result<bool> has_wal_past_newest_fork(const std::string& data_dir);
-// Removes the history files of later timelines than the instance's own, so that a standby stays on its own.
+// Removes the history files of later timelines than the instance's own, so that a standby does not
+// switch to one of them.
 Status forget_later_timelines(const std::string& data_dir);
 // Whether the newest history file branches off before the last restartpoint. A standby then refuses to start,
 // or waits forever for the WAL file with its checkpoint.
