@@ -86,6 +86,10 @@ Result<std::optional<int>> data_version(const std::string& data_dir) {
     return number ? std::optional(static_cast<int>(*number)) : std::nullopt;
 }
 
+Result<bool> starts_from_backup(const std::string& data_dir) {
+    return is_there(data_dir + "/backup_label");
+}
+
 std::string journal_path(const std::string& data_dir) {
     return data_dir + ".pgherd";
 }

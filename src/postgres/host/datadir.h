@@ -27,6 +27,9 @@ DataDirectory inspect(const std::string& data_dir);
 // The major version in PG_VERSION; nothing if there is no such file.
 Result<std::optional<int>> data_version(const std::string& data_dir);
 
+// Whether the instance is a base backup, or a rewound one, that has not begun its recovery (backup_label).
+Result<bool> starts_from_backup(const std::string& data_dir);
+
 std::string journal_path(const std::string& data_dir);
 // `tablespaces` are directories elsewhere that are empty now and that the operation fills.
 Status write_journal(const Identity& identity, const std::string& data_dir, const std::string& operation,

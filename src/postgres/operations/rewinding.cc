@@ -173,8 +173,8 @@ Async<void> Rewinding::rewind(Upstream source, Postgres::Progress progress) {
     PGHERD_CO_CHECK(host_.check_complete("rewind"));
     // Single-user mode, in which pg_rewind would run crash recovery, damages an instance that starts from a
     // backup.
-    PGHERD_CO_TRY(const bool starts_from_backup, is_there(host_.data_dir() + "/backup_label"));
-    if (starts_from_backup)
+    PGHERD_CO_TRY(const bool from_backup, starts_from_backup(host_.data_dir()));
+    if (from_backup)
         co_return fail(
             ErrorCode::invalid,
             "cannot rewind: the instance has not finished starting from a backup (backup_label exists)");
@@ -195,7 +195,7 @@ Async<void> Rewinding::rewind(Upstream source, Postgres::Progress progress) {
                   "the database is small compared to its WAL, so it is re-cloned instead of rewound");
         if (const Status replaced = co_await replace_by_copy(source, progress); !replaced)
             log_.warning("rewind", replaced.error().message);
-        PGHERD_CO_TRY(copied, is_there(host_.data_dir() + "/backup_label"));
+        PGHERD_CO_TRY(copied, starts_from_backup(host_.data_dir()));
         PGHERD_CO_CHECK(co_await files_.remove_files(drop_rewind_scratch));
     }
     if (!copied) PGHERD_CO_CHECK(co_await rewind_in_place(source, progress));

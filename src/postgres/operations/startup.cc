@@ -105,7 +105,7 @@ Async<void> Startup::await_ready(Instant deadline, std::optional<ControlData> co
 Async<void> Startup::launch_once(bool as_primary, Instant deadline, bool own_timeline) {
     PGHERD_CO_TRY(const Binaries programs, host_.binaries());
     PGHERD_CO_TRY(const ControlData control, co_await control_.read());
-    PGHERD_CO_TRY(const bool from_backup, is_there(host_.data_dir() + "/backup_label"));
+    PGHERD_CO_TRY(const bool from_backup, starts_from_backup(host_.data_dir()));
     PGHERD_CO_CHECK(co_await configuration_.write());
     PGHERD_CO_CHECK(files_.remove_former_locks());
     PGHERD_CO_CHECK(forget_clean_stop(host_.data_dir()));
@@ -174,7 +174,7 @@ Status Startup::check_port() const {
 // start if it has already passed the point where that one branches off. Once it runs, it can be compared
 // with its leader, and be rewound or promoted. A base backup needs the timelines that it was taken on.
 Async<void> Startup::return_to_own_timeline() {
-    PGHERD_CO_TRY(const bool from_backup, is_there(host_.data_dir() + "/backup_label"));
+    PGHERD_CO_TRY(const bool from_backup, starts_from_backup(host_.data_dir()));
     if (from_backup) co_return fail("the instance starts from a backup");
     PGHERD_CO_TRY(const ControlData control, co_await control_.read());
     PGHERD_CO_CHECK(forget_unreachable_timelines(host_.data_dir(), control));
@@ -244,7 +244,7 @@ Async<void> Startup::start(StartSpec spec, Duration timeout) {
     PGHERD_CO_CHECK(remove_dangling_timelines(host_.data_dir()));
     if (spec.standby && !spec.upstream.none()) PGHERD_CO_CHECK(extend_short_wal_files(host_.data_dir()));
     PGHERD_CO_CHECK(complete_first_wal_files(host_.data_dir()));
-    PGHERD_CO_TRY(const bool from_backup, is_there(host_.data_dir() + "/backup_label"));
+    PGHERD_CO_TRY(const bool from_backup, starts_from_backup(host_.data_dir()));
     if (spec.own_wal_first ||
         (spec.standby && !from_backup && has_wal_past_newest_fork(host_.data_dir()).value_or(false)))
         PGHERD_CO_CHECK(forget_later_timelines(host_.data_dir()));

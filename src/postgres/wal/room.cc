@@ -8,6 +8,7 @@
 
 #include "lib/base/files.h"
 #include "postgres/formats/slot_file.h"
+#include "postgres/host/datadir.h"
 #include "postgres/host/identity.h"
 #include "postgres/host/limits.h"
 #include "postgres/wal/wal_directory.h"
@@ -52,7 +53,7 @@ bool lacks_room_to_start(const std::string& data_dir) {
 Result<std::vector<std::string>> expendable_wal_files(const std::string& data_dir, Lsn redo) {
     std::vector<std::string> files;
     // The recovery from a backup begins before the checkpoint in pg_control.
-    PGHERD_TRY(const bool is_backup, is_there(data_dir + "/backup_label"));
+    PGHERD_TRY(const bool is_backup, starts_from_backup(data_dir));
     if (is_backup) return files;
     PGHERD_TRY(const WalDirectory wal, read_wal_directory(data_dir));
     for (const std::string& file : wal.names | std::views::reverse) {

@@ -159,7 +159,7 @@ Result<bool> is_unreachable(const std::string& data_dir, const ControlData& cont
 Result<WalOnDisk> read_stored_wal(const std::string& data_dir, const ControlData& control,
                                   WalPosition acknowledged) {
     // The recovery from a backup begins elsewhere, and may get all of its WAL from outside.
-    PGHERD_TRY(const bool is_backup, is_there(data_dir + "/backup_label"));
+    PGHERD_TRY(const bool is_backup, starts_from_backup(data_dir));
     if (is_backup) return WalOnDisk{};
     PGHERD_CHECK(complete_first_wal_files(data_dir));
     PGHERD_TRY(const WalDirectory wal, read_own_history(data_dir));

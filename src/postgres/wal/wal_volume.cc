@@ -96,7 +96,7 @@ Status check_linked_wal(const std::string& data_dir, const std::string& wal_dir)
         PGHERD_TRY(const auto names, names_in_wal(data_dir));
         if (wal_dir.empty() || std::ranges::any_of(names, care::is_segment_name)) return {};
         // An instance that starts from a backup has yet to fetch its WAL.
-        PGHERD_TRY(const bool from_backup, is_there(data_dir + "/backup_label"));
+        PGHERD_TRY(const bool from_backup, starts_from_backup(data_dir));
         if (from_backup) return {};
     }
     return fail(
