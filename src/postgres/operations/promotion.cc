@@ -49,6 +49,12 @@ void set_wal_aside(const std::string& data_dir, const Result<std::vector<std::st
 Async<void> Promotion::promote(Timeline claimed) {
     const Instant deadline = after(host_.config().postgres.pg_ctl_timeout);
 
+    // PostgreSQL would record the wrong parent for the new timeline. It restarts on its own timeline.
+    if (observer_.missed_fork()) {
+        PGHERD_CO_CHECK(co_await shutdown_.stop(StopMode::fast, std::nullopt, deadline));
+        co_return fail(
+            "cannot promote before a restart: PostgreSQL has replayed past the fork of its target timeline");
+    }
     PGHERD_CO_CHECK(co_await process_.arm_for_promotion());
     co_await slots_.before_promotion();
     // Clients may be waiting, so PostgreSQL is not asked for what it has told already.

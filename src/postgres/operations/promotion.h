@@ -2,13 +2,14 @@
 // server can delay it (replay.h).
 #pragma once
 
+#include "postgres/operations/shutdown.h"
 #include "postgres/server/monitor_layer.h"
 
 namespace pgherd::postgres {
 
 class Promotion : Part<MonitorLayer> {
   public:
-    using Part::Part;
+    Promotion(MonitorLayer& layer, Shutdown& shutdown) : Part(layer), shutdown_(shutdown) {}
 
     // See Postgres::promote.
     Async<void> promote(Timeline claimed);
@@ -26,6 +27,7 @@ class Promotion : Part<MonitorLayer> {
     Replay& replay_ = layer_.replay;
     Slots& slots_ = layer_.slots;
     LoginWatch& logins_ = layer_.monitor.logins();
+    Shutdown& shutdown_;
 };
 
 }  // namespace pgherd::postgres

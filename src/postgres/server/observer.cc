@@ -252,6 +252,7 @@ void Observer::forget_server() {
     seen_timeline_ = {};
     identified_ = {};
     confirm_timeline_at_.reset();
+    missed_fork_.reset();
     standbys_.clear();
 }
 

@@ -170,44 +170,6 @@ TEST_F(StoredWalTest, IsReplayedOnItsOwnTimelineIfItRunsPastTheForkOfALaterOne) 
     EXPECT_EQ(own_commits(), Timeline{1});
 }
 
-TEST_F(StoredWalTest, AStandbyThatHasReplayedPastAForkIsNotOnTheTimelineThatItReceives) {
-    Member three{loop_, root_.path(), "three"};
-    ASSERT_DONE(three.clone(one_.upstream()));
-    fork();
-    const Lsn own = write(1 << 20);  // more than the other timeline has, so the WAL receiver waits
-    ASSERT_DONE(one_.stop(StopMode::immediate));
-    std::filesystem::create_hard_link(two_.data_dir() + "/pg_wal/00000002.history",
-                                      one_.data_dir() + "/pg_wal/00000002.history");
-    three.instance().dynamic.parameters["restore_command"] = "cp " + one_.data_dir() + "/pg_wal/%f %p";
-    three.postgres().configure(three.instance());
-    ASSERT_DONE(three.start_standby(two_.upstream()));
-    ASSERT_TRUE(three.becomes([](const PostgresState& now) {
-        return now.receiver && now.receiver->timeline == Timeline{2} && now.receiver->latest_end.valid();
-    }));
-    const PostgresState state = three.observe();
-    EXPECT_GT(state.replayed, own);
-    EXPECT_EQ(state.timeline, Timeline{1});
-    EXPECT_FALSE(state.streaming());
-
-    two_.sql("CREATE TABLE theirs AS SELECT 1");
-    two_.sql("SELECT pg_logical_emit_message(true, 'test', repeat('x', 2 << 20)); CHECKPOINT");
-    EXPECT_TRUE(three.becomes([&](const PostgresState&) {
-        return three.sql("SELECT pg_last_wal_receive_lsn() > pg_last_wal_replay_lsn()") == "t";
-    }));
-    EXPECT_EQ(three.observe().received, state.replayed);
-    EXPECT_EQ(three.observe().position, state.replayed);
-
-    ASSERT_DONE(three.stop(StopMode::fast));
-    three.instance().dynamic.parameters.erase("restore_command");
-    three.postgres().configure(three.instance());
-    ASSERT_DONE(three.rewind(two_.upstream()));
-    EXPECT_TRUE(three.observe().discarded_wal.contains("1 commit")) << three.observe().discarded_wal;
-    ASSERT_DONE(three.start_standby(two_.upstream()));
-    EXPECT_TRUE(three.becomes([&](const PostgresState& now) {
-        return now.streaming() && now.timeline == Timeline{2} && three.sql("TABLE theirs") == "1";
-    }));
-}
-
 TEST_F(StoredWalTest, IsNotCreditedToALaterTimelineFromTheArchiveByAPromotion) {
     fork();
     write(100);
@@ -237,6 +199,68 @@ TEST_F(StoredWalTest, IsNotRecoveredUncheckedByARestart) {
     ASSERT_DONE(one_.stop(StopMode::immediate));
     EXPECT_FALSE(one_.restart(20s));
     EXPECT_FALSE(one_.observe().running());
+}
+
+// `restore_command` feeds a new standby the WAL of timeline 1, up to a point past the fork of timeline 2.
+class MissedForkTest : public StoredWalTest {
+  protected:
+    void SetUp() override {
+        ASSERT_NO_FATAL_FAILURE(StoredWalTest::SetUp());
+        ASSERT_DONE(three_.clone(one_.upstream()));
+        fork();
+        own_ = write(1 << 20);  // more than the other timeline has, so the WAL receiver waits
+        ASSERT_DONE(one_.stop(StopMode::immediate));
+        std::filesystem::create_hard_link(two_.data_dir() + "/pg_wal/00000002.history",
+                                          one_.data_dir() + "/pg_wal/00000002.history");
+        three_.instance().dynamic.parameters["restore_command"] = "cp " + one_.data_dir() + "/pg_wal/%f %p";
+        three_.postgres().configure(three_.instance());
+        ASSERT_DONE(three_.start_standby(two_.upstream()));
+        ASSERT_TRUE(three_.becomes([](const PostgresState& now) {
+            return now.receiver && now.receiver->timeline == Timeline{2} && now.receiver->latest_end.valid();
+        }));
+    }
+
+    Member three_{loop_, root_.path(), "three"};
+    Lsn own_;
+};
+
+TEST_F(MissedForkTest, IsPromotedOnlyAfterARestartOnItsOwnTimeline) {
+    const Status refused = three_.promote({3});
+    ASSERT_FALSE(refused);
+    EXPECT_TRUE(refused.error().message.contains("past the fork")) << refused.error().message;
+    ASSERT_EQ(three_.observe().postmaster, Postmaster::stopped);
+
+    ASSERT_DONE(three_.start_standby({}));
+    ASSERT_DONE(three_.promote({3}));
+    const std::vector<HistoryLine> history = three_.observe().timeline_history;
+    ASSERT_EQ(history.size(), 1U);
+    EXPECT_EQ(history[0].timeline, Timeline{1});
+    EXPECT_GT(history[0].lsn, own_);
+}
+
+TEST_F(MissedForkTest, IsNotOnTheTimelineThatItReceives) {
+    const PostgresState state = three_.observe();
+    EXPECT_GT(state.replayed, own_);
+    EXPECT_EQ(state.timeline, Timeline{1});
+    EXPECT_FALSE(state.streaming());
+
+    two_.sql("CREATE TABLE theirs AS SELECT 1");
+    two_.sql("SELECT pg_logical_emit_message(true, 'test', repeat('x', 2 << 20)); CHECKPOINT");
+    EXPECT_TRUE(three_.becomes([&](const PostgresState&) {
+        return three_.sql("SELECT pg_last_wal_receive_lsn() > pg_last_wal_replay_lsn()") == "t";
+    }));
+    EXPECT_EQ(three_.observe().received, state.replayed);
+    EXPECT_EQ(three_.observe().position, state.replayed);
+
+    ASSERT_DONE(three_.stop(StopMode::fast));
+    three_.instance().dynamic.parameters.erase("restore_command");
+    three_.postgres().configure(three_.instance());
+    ASSERT_DONE(three_.rewind(two_.upstream()));
+    EXPECT_TRUE(three_.observe().discarded_wal.contains("1 commit")) << three_.observe().discarded_wal;
+    ASSERT_DONE(three_.start_standby(two_.upstream()));
+    EXPECT_TRUE(three_.becomes([&](const PostgresState& now) {
+        return now.streaming() && now.timeline == Timeline{2} && three_.sql("TABLE theirs") == "1";
+    }));
 }
 
 }  // namespace
