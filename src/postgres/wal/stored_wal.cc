@@ -30,13 +30,30 @@ bool has_no_record(const WalDirectory& wal, WalPosition begin) {
            !wal.reaches(wal.name(begin.timeline, next_file), Lsn{next_file.value + 1});
 }
 
-Result<WalDirectory> read_own_history(const std::string& data_dir) {
+Result<bool> is_unreachable(const std::string& data_dir, const ControlData& control, Timeline later) {
+    if (later <= std::max(control.timeline, control.min_recovery_timeline)) return false;
+    PGHERD_TRY(const std::vector<HistoryLine> history, read_history(data_dir, later));
+    const auto left_at = [&](Timeline timeline) {
+        const auto line = std::ranges::find(history, timeline, &HistoryLine::timeline);
+        return line == history.end() ? Lsn() : line->lsn;
+    };
+    return control.checkpoint >= left_at(control.timeline) ||
+           control.min_recovery_end > left_at(control.min_recovery_timeline);
+}
+
+// With `control`, timelines that PostgreSQL can no longer switch to are ignored.
+Result<WalDirectory> read_own_history(const std::string& data_dir, const ControlData* control = nullptr) {
     PGHERD_TRY(WalDirectory wal, read_wal_directory(data_dir));
     Timeline own;
     for (const std::string& file : wal.names) {
         const auto begin = wal.beginning_of(file);
         // A promotion that has failed may leave a WAL file without a history file.
-        if (begin && (!own.known() || wal.has(care::history_name(begin->timeline)))) own = begin->timeline;
+        if (!begin || (own.known() && !wal.has(care::history_name(begin->timeline)))) continue;
+        if (control && own.known() && begin->timeline != own) {
+            PGHERD_TRY(const bool unreachable, is_unreachable(data_dir, *control, begin->timeline));
+            if (unreachable) continue;
+        }
+        own = begin->timeline;
     }
     PGHERD_TRY(wal.beginnings, timeline_beginnings(data_dir, own));
     if (wal.beginnings.size() < 2 || !has_no_record(wal, wal.beginnings.back())) return wal;
@@ -143,17 +160,6 @@ bool has_wal_after(const WalDirectory& wal, WalPosition position) {
     });
 }
 
-Result<bool> is_unreachable(const std::string& data_dir, const ControlData& control, Timeline later) {
-    if (later <= std::max(control.timeline, control.min_recovery_timeline)) return false;
-    PGHERD_TRY(const std::vector<HistoryLine> history, read_history(data_dir, later));
-    const auto left_at = [&](Timeline timeline) {
-        const auto line = std::ranges::find(history, timeline, &HistoryLine::timeline);
-        return line == history.end() ? Lsn() : line->lsn;
-    };
-    return control.checkpoint >= left_at(control.timeline) ||
-           control.min_recovery_end > left_at(control.min_recovery_timeline);
-}
-
 }  // namespace
 
 Result<WalOnDisk> read_stored_wal(const std::string& data_dir, const ControlData& control,
@@ -162,7 +168,7 @@ Result<WalOnDisk> read_stored_wal(const std::string& data_dir, const ControlData
     PGHERD_TRY(const bool is_backup, starts_from_backup(data_dir));
     if (is_backup) return WalOnDisk{};
     PGHERD_CHECK(complete_first_wal_files(data_dir));
-    PGHERD_TRY(const WalDirectory wal, read_own_history(data_dir));
+    PGHERD_TRY(const WalDirectory wal, read_own_history(data_dir, &control));
     if (wal.file_size == 0) return WalOnDisk{.end = {control.timeline, control.redo}};
     StoredPages pages(wal);
     if (has_other_page_size(pages, Lsn{control.redo.value / wal.file_size * wal.file_size}))
