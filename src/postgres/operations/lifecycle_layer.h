@@ -13,7 +13,7 @@ struct LifecycleLayer : MonitorLayer {
     Checkpoints checkpoints{*this, reloader};
     Shutdown shutdown{*this, checkpoints};
     Startup startup{*this, reloader, shutdown};
-    Promotion promotion{*this, shutdown};
+    Promotion promotion{*this, startup};
 };
 
 }  // namespace pgherd::postgres

@@ -47,14 +47,14 @@ void set_wal_aside(const std::string& data_dir, const Result<std::vector<std::st
 }  // namespace
 
 Async<void> Promotion::promote(Timeline claimed) {
+    // PostgreSQL would record its target timeline as the parent of the new one. A restart resets the target.
+    if (observer_.is_past_newest_fork()) {
+        log_.warning("timeline-unreachable",
+                     "restarting PostgreSQL before its promotion, as it cannot reach the newest timeline");
+        PGHERD_CO_CHECK(co_await startup_.restart(host_.config().postgres.pg_ctl_timeout));
+    }
     const Instant deadline = after(host_.config().postgres.pg_ctl_timeout);
 
-    // PostgreSQL would record the wrong parent for the new timeline. It restarts on its own timeline.
-    if (observer_.missed_fork()) {
-        PGHERD_CO_CHECK(co_await shutdown_.stop(StopMode::fast, std::nullopt, deadline));
-        co_return fail(
-            "cannot promote before a restart: PostgreSQL has replayed past the fork of its target timeline");
-    }
     PGHERD_CO_CHECK(co_await process_.arm_for_promotion());
     co_await slots_.before_promotion();
     // Clients may be waiting, so PostgreSQL is not asked for what it has told already.

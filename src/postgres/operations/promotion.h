@@ -2,14 +2,14 @@
 // server can delay it (replay.h).
 #pragma once
 
-#include "postgres/operations/shutdown.h"
+#include "postgres/operations/startup.h"
 #include "postgres/server/monitor_layer.h"
 
 namespace pgherd::postgres {
 
 class Promotion : Part<MonitorLayer> {
   public:
-    Promotion(MonitorLayer& layer, Shutdown& shutdown) : Part(layer), shutdown_(shutdown) {}
+    Promotion(MonitorLayer& layer, Startup& startup) : Part(layer), startup_(startup) {}
 
     // See Postgres::promote.
     Async<void> promote(Timeline claimed);
@@ -27,7 +27,7 @@ class Promotion : Part<MonitorLayer> {
     Replay& replay_ = layer_.replay;
     Slots& slots_ = layer_.slots;
     LoginWatch& logins_ = layer_.monitor.logins();
-    Shutdown& shutdown_;
+    Startup& startup_;
 };
 
 }  // namespace pgherd::postgres

@@ -190,6 +190,10 @@ asio::awaitable<void> Observer::ask_timeline(Result<std::unique_ptr<sql::Connect
     if (!state.streaming()) state.timeline = std::max(replayed, seen_timeline_);
 }
 
+bool Observer::is_past_newest_fork() const {
+    return has_missed_fork(host_.data_dir(), {answer_.timeline, answer_.replayed}, answer_.newest_timeline);
+}
+
 Status Observer::look_at_timelines(PostgresState& state) const {
     PGHERD_TRY(state.timeline_history, read_history(host_.data_dir(), state.timeline));
     PGHERD_TRY(state.newest_timeline, newest_timeline(host_.data_dir()));
@@ -252,7 +256,6 @@ void Observer::forget_server() {
     seen_timeline_ = {};
     identified_ = {};
     confirm_timeline_at_.reset();
-    missed_fork_.reset();
     standbys_.clear();
 }
 

@@ -67,8 +67,8 @@ class Observer {
     bool has_cleanup_command() const { return has_cleanup_command_; }
     // The latest timeline on which the running server was seen as a standby. 0 if unknown.
     Timeline standby_timeline() const { return std::max(seen_timeline_, identified_.timeline); }
-    // Whether the running standby was seen to have replayed past the fork of the timeline that it aims for.
-    bool missed_fork() const { return missed_fork_ && missed_fork_ == answer_.sessions_since; }
+    // Whether the standby has replayed past the point at which the newest known timeline branches off.
+    bool is_past_newest_fork() const;
 
   private:
     struct Phase {

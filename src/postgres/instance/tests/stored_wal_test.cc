@@ -214,31 +214,45 @@ class MissedForkTest : public StoredWalTest {
                                           one_.data_dir() + "/pg_wal/00000002.history");
         three_.instance().dynamic.parameters["restore_command"] = "cp " + one_.data_dir() + "/pg_wal/%f %p";
         three_.postgres().configure(three_.instance());
+    }
+    void receive_later_timeline() {
         ASSERT_DONE(three_.start_standby(two_.upstream()));
         ASSERT_TRUE(three_.becomes([](const PostgresState& now) {
             return now.receiver && now.receiver->timeline == Timeline{2} && now.receiver->latest_end.valid();
         }));
+    }
+    void promote_from_own_timeline() {
+        ASSERT_DONE(three_.promote({3}));
+        const std::vector<HistoryLine> history = three_.observe().timeline_history;
+        ASSERT_EQ(history.size(), 1U);
+        EXPECT_EQ(history[0].timeline, Timeline{1});
+        EXPECT_GT(history[0].lsn, own_);
     }
 
     Member three_{loop_, root_.path(), "three"};
     Lsn own_;
 };
 
-TEST_F(MissedForkTest, IsPromotedOnlyAfterARestartOnItsOwnTimeline) {
-    const Status refused = three_.promote({3});
-    ASSERT_FALSE(refused);
-    EXPECT_TRUE(refused.error().message.contains("past the fork")) << refused.error().message;
-    ASSERT_EQ(three_.observe().postmaster, Postmaster::stopped);
+TEST_F(MissedForkTest, IsPromotedFromItsOwnTimeline) {
+    receive_later_timeline();
+    promote_from_own_timeline();
+}
 
+TEST_F(MissedForkTest, IsPromotedFromItsOwnTimelineWithoutHavingStreamed) {
     ASSERT_DONE(three_.start_standby({}));
-    ASSERT_DONE(three_.promote({3}));
-    const std::vector<HistoryLine> history = three_.observe().timeline_history;
-    ASSERT_EQ(history.size(), 1U);
-    EXPECT_EQ(history[0].timeline, Timeline{1});
-    EXPECT_GT(history[0].lsn, own_);
+    ASSERT_TRUE(three_.becomes([&](const PostgresState& now) { return now.replayed > own_; }));
+    promote_from_own_timeline();
+}
+
+TEST_F(MissedForkTest, HasNotLostTheWalThatTheLaterTimelineHides) {
+    receive_later_timeline();
+    const Lsn replayed = three_.observe().replayed;
+    ASSERT_DONE(three_.stop(StopMode::fast));
+    EXPECT_EQ(end_of(three_), (WalPosition{{1}, replayed}));
 }
 
 TEST_F(MissedForkTest, IsNotOnTheTimelineThatItReceives) {
+    receive_later_timeline();
     const PostgresState state = three_.observe();
     EXPECT_GT(state.replayed, own_);
     EXPECT_EQ(state.timeline, Timeline{1});
