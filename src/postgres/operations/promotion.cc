@@ -47,12 +47,9 @@ void set_wal_aside(const std::string& data_dir, const Result<std::vector<std::st
 }  // namespace
 
 Async<void> Promotion::promote(Timeline claimed) {
-    // PostgreSQL would record its target timeline as the parent of the new one. A restart resets the target.
-    if (observer_.is_past_newest_fork()) {
-        log_.warning("timeline-unreachable",
-                     "restarting PostgreSQL before its promotion, as it cannot reach the newest timeline");
-        PGHERD_CO_CHECK(co_await startup_.restart(host_.config().postgres.pg_ctl_timeout));
-    }
+    // PostgreSQL would record its target timeline as the parent of the new one.
+    if (observer_.is_past_newest_fork())
+        PGHERD_CO_CHECK(co_await startup_.restart_on_own_timeline(host_.config().postgres.pg_ctl_timeout));
     const Instant deadline = after(host_.config().postgres.pg_ctl_timeout);
 
     PGHERD_CO_CHECK(co_await process_.arm_for_promotion());

@@ -289,6 +289,15 @@ Async<void> Startup::restart(Duration timeout) {
     co_return Status{};
 }
 
+Async<void> Startup::restart_on_own_timeline(Duration timeout) {
+    log_.warning("timeline-unreachable", "restarting PostgreSQL, which cannot reach the newest timeline");
+    PGHERD_CO_CHECK(co_await shutdown_.stop(StopMode::fast, std::nullopt, after(timeout)));
+    // Otherwise pg_control may not show how far it has replayed, and it could switch to the later timeline.
+    if (control_state(host_.data_dir()) != ControlState::shut_down_in_recovery)
+        co_return fail("PostgreSQL did not shut down cleanly, so the agent will check its WAL");
+    co_return co_await start({.own_wal_first = true}, timeout);
+}
+
 Async<bool> Startup::restart_for_slots(Upstream source, std::vector<std::string> names, Duration timeout) {
     const Instant deadline = after(timeout);
     PGHERD_CO_TRY(const bool available, co_await slots_.mark_for_copying(source, std::move(names)));

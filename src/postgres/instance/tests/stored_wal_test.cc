@@ -244,6 +244,13 @@ TEST_F(MissedForkTest, IsPromotedFromItsOwnTimelineWithoutHavingStreamed) {
     promote_from_own_timeline();
 }
 
+TEST_F(MissedForkTest, IsPromotedDespiteAPendingSettingThatPreventsAStart) {
+    receive_later_timeline();
+    three_.instance().dynamic.parameters["shared_preload_libraries"] = "missing";
+    three_.postgres().configure(three_.instance());
+    promote_from_own_timeline();
+}
+
 TEST_F(MissedForkTest, HasNotLostTheWalThatTheLaterTimelineHides) {
     receive_later_timeline();
     const Lsn replayed = three_.observe().replayed;
