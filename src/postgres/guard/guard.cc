@@ -388,10 +388,11 @@ Status Guard::arm(const Order& order) {
         const Duration left = to_instant(order.deadline) - boottime_now();
         if (left <= Duration{}) {
             as_primary_ = as_primary;
-            // A restart may be between its stop and its start. It must not start without a deadline.
-            if (deadline_ == kNever) set_deadline(kDisarmed);
-            if (!runs_primary()) return fail(ErrorCode::invalid, "cannot arm: the deadline has passed");
+            // After an earlier kill, the watchdog stays armed until the processes are gone.
+            if (deadline_ != kDisarmed && !runs_primary()) watchdog_.disarm();
+            // Even if no primary is running: a restart or a promotion in progress must not produce one.
             set_deadline(kDisarmed);
+            if (!runs_primary()) return fail(ErrorCode::invalid, "cannot arm: the deadline has passed");
             end_primary("PostgreSQL was killed: the agent does not allow a primary on this member");
             return {};
         }

@@ -102,6 +102,14 @@ TEST_F(GuardTest, StartsNoPrimaryWithoutADeadlineAfterItWasToldToEndOne) {
     EXPECT_NE(ask(client_->start(primary)).error, 0);
 }
 
+TEST_F(GuardTest, DropsItsDeadlineWhenToldToEndAPrimaryThatIsNotRunningYet) {
+    EXPECT_EQ(ask(client_->arm(in(60s), false)).error, 0);
+    const pid_t standby = start(kSleeper);
+    ask(client_->arm(in(-1ms), false));
+    EXPECT_EQ(status().deadline, kDisarmed);
+    EXPECT_TRUE(alive(standby));
+}
+
 TEST_F(GuardTest, KillsThePrimaryAtTheDeadline) {
     const std::int64_t deadline = in(1s);
     ask(client_->arm(deadline, true));
