@@ -322,6 +322,8 @@ def test_the_status_names_the_commits_that_an_asynchronous_failover_has_lost_and
         for sender in old.sql("select string_agg(pid::text, ' ') from pg_stat_replication").split():
             processes.send(int(sender), signal.SIGSTOP)
         for n in range(3):
+            if n > 0:
+                old.sql("select pg_switch_wal()")
             old.sql(f"insert into t values ({n})")
         with faults.everything_killed(cluster, old):
             new = cluster.wait_leader(other_than=old)
@@ -331,8 +333,9 @@ def test_the_status_names_the_commits_that_an_asynchronous_failover_has_lost_and
         wait_for("a status without failures", lambda: ctl(cluster, "status").returncode == 0, 10)
         assert "has discarded 3 commits" in status()
         assert "Replication was asynchronous" in ctl(cluster, "why").stdout
-        [kept] = pathlib.Path(f"{old.data_dir}.discarded-wal").glob("0*")
-        assert kept.stat().st_size == SEGMENT
+        assert [kept.stat().st_size for kept in pathlib.Path(f"{old.data_dir}.discarded-wal").glob("0*")] == [SEGMENT] * 3
+        heap_kib = int(pathlib.Path(f"/proc/{old.brain}/status").read_text().split("RssAnon:")[1].split()[0])
+        assert heap_kib * 1024 < SEGMENT, "the agent has kept the memory through which it copied the files"
 
         file = new.sql("select pg_walfile_name(pg_current_wal_lsn())")
         os.unlink(f"{new.data_dir}/pg_wal/{file}")

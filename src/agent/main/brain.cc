@@ -9,6 +9,7 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <malloc.h>
 
 #include "agent/brain/agent.h"
 #include "agent/brain/rest_auth.h"
@@ -420,6 +421,8 @@ void Brain::end(int code) {
 }  // namespace
 
 int brain_main(const std::vector<std::string>& args) {
+    // By default, glibc raises this threshold as large blocks are freed, and then keeps their memory.
+    ::mallopt(M_MMAP_THRESHOLD, 256 * 1024);
     std::string path = args.empty() ? "" : args.back();
     auto config = load_agent_config(path, current_environment());
     if (!config) {
