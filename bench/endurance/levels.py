@@ -40,9 +40,8 @@ def _of_processes(machine: Machine) -> Iterator[tuple[str, str, float]]:
 
 
 def _of_files(machine: Machine) -> Iterator[tuple[str, str, float]]:
-    """Leaves out PostgreSQL's timeline histories, the clients' tables, and what the last `reinit` and the last rewind have kept."""
-    skipped = "-name base -o -name data.failed -o -name data.discarded-wal"
-    find = f"find {PLACES} -mindepth 1 ! -name '0*.history*' -printf '%b %h\\n' '(' {skipped} ')' -prune"
+    """Leaves out PostgreSQL's timeline histories, the clients' tables, and the one former data directory that `reinit` keeps."""
+    find = f"find {PLACES} -mindepth 1 ! -name '0*.history*' -printf '%b %h\\n' '(' -name base -o -name data.failed ')' -prune"
     for line in machine.run(find, check=False).stdout.splitlines():
         blocks, folder = line.split(" ", 1)
         place = "/".join(folder.split("/")[:6])
