@@ -56,6 +56,12 @@ def memory_mib(pid):
         return next(int(line.split()[1]) for line in rollup if line.startswith("Pss:")) / 1024
 
 
+def anonymous_memory_kib(pid):
+    """Resident memory that is not backed by a file, which is mostly the heap."""
+    with open(f"/proc/{pid}/status") as status:
+        return int(status.read().split("RssAnon:")[1].split()[0])
+
+
 def alive(pid):
     """Also while only threads are left: until the last one ends, the process has its locks, ports and files."""
     try:

@@ -287,8 +287,7 @@ def test_readers_move_when_their_standby_restarts_and_come_back(herd, sessions):
 
 def test_large_messages_pass_and_a_client_that_does_not_read_slows_only_itself(herd, sessions):
     def resident_kilobytes():
-        with open(f"/proc/{herd.gateways()['member-1']}/status") as status:
-            return int(status.read().split("RssAnon:")[1].split()[0])
+        return processes.anonymous_memory_kib(herd.gateways()["member-1"])
 
     stalled, client = sessions(), sessions()
     before = resident_kilobytes()

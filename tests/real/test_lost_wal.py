@@ -334,8 +334,7 @@ def test_the_status_names_the_commits_that_an_asynchronous_failover_has_lost_and
         assert "has discarded 3 commits" in status()
         assert "Replication was asynchronous" in ctl(cluster, "why").stdout
         assert [kept.stat().st_size for kept in pathlib.Path(f"{old.data_dir}.discarded-wal").glob("0*")] == [SEGMENT] * 3
-        heap_kib = int(pathlib.Path(f"/proc/{old.brain}/status").read_text().split("RssAnon:")[1].split()[0])
-        assert heap_kib * 1024 < SEGMENT, "the agent has kept the memory through which it copied the files"
+        assert processes.anonymous_memory_kib(old.brain) * 1024 < SEGMENT, "the agent still holds the buffers of the copied WAL files"
 
         file = new.sql("select pg_walfile_name(pg_current_wal_lsn())")
         os.unlink(f"{new.data_dir}/pg_wal/{file}")
