@@ -421,7 +421,7 @@ void Brain::end(int code) {
 }  // namespace
 
 int brain_main(const std::vector<std::string>& args) {
-    // By default, glibc raises this threshold as large blocks are freed, and then keeps their memory.
+    // With a fixed threshold, glibc returns large buffers to the system when they are freed.
     ::mallopt(M_MMAP_THRESHOLD, 256 * 1024);
     std::string path = args.empty() ? "" : args.back();
     auto config = load_agent_config(path, current_environment());

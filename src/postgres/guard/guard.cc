@@ -388,9 +388,10 @@ Status Guard::arm(const Order& order) {
         const Duration left = to_instant(order.deadline) - boottime_now();
         if (left <= Duration{}) {
             as_primary_ = as_primary;
-            // After an earlier kill, the watchdog stays armed until the processes are gone.
+            // If there is no deadline, a primary may just have been killed. The watchdog must then stay armed
+            // until its processes have exited.
             if (deadline_ != kDisarmed && !runs_primary()) watchdog_.disarm();
-            // Even if no primary is running: a restart or a promotion in progress must not produce one.
+            // Without a deadline, a restart or a promotion that is in progress cannot produce a primary.
             set_deadline(kDisarmed);
             if (!runs_primary()) return fail(ErrorCode::invalid, "cannot arm: the deadline has passed");
             end_primary("PostgreSQL was killed: the agent does not allow a primary on this member");

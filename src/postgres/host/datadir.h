@@ -27,7 +27,7 @@ DataDirectory inspect(const std::string& data_dir);
 // The major version in PG_VERSION; nothing if there is no such file.
 Result<std::optional<int>> data_version(const std::string& data_dir);
 
-// Whether the instance is a base backup, or a rewound one, that has not begun its recovery (backup_label).
+// Whether backup_label exists. A base backup or a rewind leaves it there until recovery begins.
 Result<bool> starts_from_backup(const std::string& data_dir);
 
 std::string journal_path(const std::string& data_dir);
