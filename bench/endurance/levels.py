@@ -14,6 +14,8 @@ from herdtest.booted import Machine
 Sample = dict[str, float]  # by "machine|subject|unit"
 MB = 1 << 20
 PLACES = "/etc/pgherd /var/lib/pgherd /run/pgherd /var/log/pgherd /tmp /var/tmp /dev/shm"
+DISCARDED_WAL = "/var/lib/pgherd/data.discarded-wal"
+COPYING_SECONDS = 10  # longer than a rewind takes to fill DISCARDED_WAL, and shorter than the time between two events
 # A figure counts as level if it exceeds its earlier peak by at most SHARE of that peak plus the slack of its unit.
 SLACK = {"MB of memory": 0.5, "descriptors": 2, "threads": 1, "processes": 2, "files": 2, "MB": 1, "keys": 1, "kB": 2}
 SHARE = 0.05
@@ -40,10 +42,14 @@ def _of_processes(machine: Machine) -> Iterator[tuple[str, str, float]]:
 
 
 def _of_files(machine: Machine) -> Iterator[tuple[str, str, float]]:
-    """Leaves out PostgreSQL's timeline histories, the clients' tables, and the one former data directory that `reinit` keeps."""
-    find = f"find {PLACES} -mindepth 1 ! -name '0*.history*' -printf '%b %h\\n' '(' -name base -o -name data.failed ')' -prune"
-    for line in machine.run(find, check=False).stdout.splitlines():
-        blocks, folder = line.split(" ", 1)
+    """Leaves out PostgreSQL's timeline histories, the clients' tables, the one former data directory that `reinit` keeps, and the
+    WAL that the latest rewind discarded. WAL that is left over from an earlier rewind does count."""
+    find = f"find {PLACES} -mindepth 1 ! -name '0*.history*' -printf '%b %T@ %h\\n' '(' -name base -o -name data.failed ')' -prune"
+    files = [line.split(" ", 2) for line in machine.run(find, check=False).stdout.splitlines()]
+    latest_rewind = max((float(modified) for _, modified, folder in files if folder == DISCARDED_WAL), default=0)
+    for blocks, modified, folder in files:
+        if folder == DISCARDED_WAL and float(modified) > latest_rewind - COPYING_SECONDS:
+            continue
         place = "/".join(folder.split("/")[:6])
         yield place, "files", 1
         yield place, "MB", int(blocks) * 512 / MB
