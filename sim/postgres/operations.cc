@@ -487,9 +487,15 @@ void Server::sync_slots(std::set<std::string> wanted, Done<void> done) {
 
 // --- the guard
 
+// The guard executes its orders in the sequence in which they were sent.
+Duration Server::guard_delay() {
+    const Instant now = world_.clock.now();
+    guard_busy_until_ = std::max(guard_busy_until_, now + world_.dice.about(world_.guard_answer));
+    return guard_busy_until_ - now;
+}
+
 void Server::arm(Instant deadline, Done<void> done) {
-    world_.clock.after(world_.dice.about(world_.guard_answer), [this, deadline,
-                                                                done = std::move(done)]() mutable {
+    world_.clock.after(guard_delay(), [this, deadline, done = std::move(done)]() mutable {
         if (!guard_alive_) return;
         // A deadline that has passed already needs no watchdog.
         if (guard_refuses_ && deadline > world_.clock.now()) return done(fail("the watchdog cannot be used"));
@@ -505,7 +511,7 @@ void Server::arm(Instant deadline, Done<void> done) {
 }
 
 void Server::disarm(Done<void> done) {
-    world_.clock.after(world_.dice.about(world_.guard_answer), [this, done = std::move(done)]() mutable {
+    world_.clock.after(guard_delay(), [this, done = std::move(done)]() mutable {
         if (!guard_alive_) return;
         note("disarmed");
         armed_until_.reset();

@@ -279,6 +279,7 @@ class Server {
     Duration recovery_time();
     bool has_much_to_recover() const;
     void end_writes();
+    Duration guard_delay();
     void fence(bool asked);
     void use_sync_names(const std::string& names);
 
@@ -371,6 +372,7 @@ class Server {
     bool full_ = false;   // its disk
     bool blind_ = false;  // the agent cannot look at the data directory
     std::optional<Instant> armed_until_;
+    Instant guard_busy_until_;
     Timer guard_timer_;
     Postgres::Events events_;
     Then when_down_;
