@@ -42,5 +42,24 @@ TEST(Instance, FinishesAnOperationAlthoughAnotherLookIsAlwaysDue) {
     EXPECT_FALSE(instance.running());
 }
 
+// Each observation causes a step of the agent, which fences again for as long as the operation runs.
+TEST(Instance, RepeatsAFenceWithoutLoggingOrObservingAgain) {
+    VirtualClock clock;
+    SilentPostgres postgres(clock);
+    NotedLog log;
+    agent::Instance instance(postgres, clock, log, [] {});
+    instance.run(ha::Operation::promote, "test", [](Postgres&, Done<void>) {}, true, {});
+    instance.fence("test");
+    clock.run_for(std::chrono::seconds(1));
+    std::exchange(postgres.observed, {})(PostgresState{});
+    log.lines.clear();
+
+    instance.fence("test");
+    EXPECT_EQ(postgres.armed_until, clock.now());
+    clock.run_for(std::chrono::seconds(1));
+    EXPECT_FALSE(postgres.observed);
+    EXPECT_TRUE(log.lines.empty());
+}
+
 }  // namespace
 }  // namespace pgherd::sim

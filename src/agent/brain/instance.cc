@@ -136,10 +136,14 @@ void Instance::run(ha::Operation operation, std::string_view rule, Start start, 
 }
 
 void Instance::fence(std::string_view rule) {
+    if (!std::exchange(fenced_, true)) {
+        log_.warning("fence", fmt::format("asking the guard to terminate PostgreSQL immediately ({})", rule));
+        return postgres_.arm(clock_.now(), scope_.bind([this](Status) { observe(); }));
+    }
     // Killed processes stay for as long as their disk hangs. To ask again would not end them sooner.
-    if (std::exchange(fenced_, true) && state_.postmaster == Postmaster::stopping) return;
-    log_.warning("fence", fmt::format("asking the guard to terminate PostgreSQL immediately ({})", rule));
-    postgres_.arm(clock_.now(), scope_.bind([this](Status) { observe(); }));
+    if (state_.postmaster == Postmaster::stopping) return;
+    // A renewal may have set a new deadline. Observing again would cause another step, and so a busy loop.
+    postgres_.arm(clock_.now(), [](Status) {});
 }
 
 void Instance::set_sync_names(std::string names) {
