@@ -318,8 +318,9 @@ void Agent::give_up_lease() {
 void Agent::stop(ha::StopKind kind, std::string_view rule) {
     if (instance_.running()) {
         // Something else is under way. Only the loss of the right to be a primary is more urgent than that.
-        if (kind == ha::StopKind::immediate) instance_.fence(rule);
-        return;
+        if (kind != ha::StopKind::immediate) return;
+        instance_.fence(rule);
+        return lease_.repeat_pending_deadline();
     }
     StopMode mode = kind == ha::StopKind::immediate ? StopMode::immediate : StopMode::fast;
     Duration patience = state_.seen.config.primary_stop_timeout > Duration::zero()

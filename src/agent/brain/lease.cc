@@ -225,6 +225,10 @@ void Lease::arm(Instant until) {
     }));
 }
 
+void Lease::repeat_pending_deadline() {
+    if (holds() && enforced() && asked_until_ > armed_until_) arm(end());
+}
+
 // Before this member had the lock, others may have changed the synchronous set, a request or a timeline. The
 // lock is not used before that is known.
 void Lease::gained(Revision revision) {

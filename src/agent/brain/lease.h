@@ -58,6 +58,9 @@ class Lease {
     void extend(Instant until);
     // The store answers again: for the guard, too, only the lease counts now.
     void retract();
+    // To be called after a fence, which removes the guard's deadline. If a renewal's deadline is still
+    // awaiting confirmation, it is sent again, so that the confirmation is true when it arrives.
+    void repeat_pending_deadline();
     // How long the store took for each renewal.
     const Histogram& renewals() const { return renewals_; }
     // How long the guard has promised to wait because of `extend`.
