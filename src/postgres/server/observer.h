@@ -52,7 +52,7 @@ class Observer {
     void read_history_files(PostgresState& state);
     void add_pending_restarts(const ServerFacts& facts, PostgresState& state) const;
     asio::awaitable<void> find_awaited_limits(PostgresState& state);
-    // Stores `state` as answer(). `complete` is false if any stage failed.
+    // Stores `state` as answer() if the server has answered. `complete` is false if any stage failed.
     void remember(const PostgresState& state, bool complete);
     void finish(PostgresState& state);
 
@@ -61,7 +61,7 @@ class Observer {
     // The server has exited.
     void forget_server();
 
-    // The state after the last query.
+    // The state after the last query that the server answered.
     const PostgresState& answer() const { return answer_; }
     const std::vector<StandbySender>& standbys() const { return standbys_; }
     bool has_cleanup_command() const { return has_cleanup_command_; }
