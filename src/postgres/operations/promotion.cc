@@ -48,8 +48,7 @@ void set_wal_aside(const std::string& data_dir, const Result<std::vector<std::st
 
 Async<void> Promotion::promote(Timeline claimed) {
     // PostgreSQL records its recovery target as the parent of the new timeline, even if it never reached it.
-    if (observer_.is_past_newest_fork())
-        PGHERD_CO_CHECK(co_await startup_.restart_on_own_timeline(host_.config().postgres.pg_ctl_timeout));
+    if (observer_.is_past_newest_fork()) PGHERD_CO_CHECK(co_await startup_.restart_on_own_timeline());
     const Instant deadline = after(host_.config().postgres.pg_ctl_timeout);
 
     PGHERD_CO_CHECK(co_await process_.arm_for_promotion());

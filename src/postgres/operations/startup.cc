@@ -289,14 +289,16 @@ Async<void> Startup::restart(Duration timeout) {
     co_return Status{};
 }
 
-Async<void> Startup::restart_on_own_timeline(Duration timeout) {
+Async<void> Startup::restart_on_own_timeline() {
+    const Duration timeout = host_.config().postgres.pg_ctl_timeout;
     log_.warning("timeline-unreachable", "restarting PostgreSQL, which cannot reach the newest timeline");
     PGHERD_CO_CHECK(co_await shutdown_.stop(StopMode::fast, std::nullopt, after(timeout)));
     // After an unclean shutdown, pg_control may not show that replay has passed the fork. PostgreSQL could
     // then switch to the later timeline and lose its own WAL.
     if (control_state(host_.data_dir()) != ControlState::shut_down_in_recovery)
         co_return fail("PostgreSQL did not shut down cleanly, so the agent will check its WAL");
-    co_return co_await start({.own_wal_first = true}, timeout);
+    co_return co_await start({.own_wal_first = true},
+                             std::max(timeout, settings_.dynamic().primary_start_timeout));
 }
 
 Async<bool> Startup::restart_for_slots(Upstream source, std::vector<std::string> names, Duration timeout) {

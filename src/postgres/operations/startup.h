@@ -20,7 +20,7 @@ class Startup : Part<MonitorLayer> {
     Async<void> restart(Duration timeout);
     void interrupt();
     // Restarts a standby without an upstream, with its own timeline as the recovery target.
-    Async<void> restart_on_own_timeline(Duration timeout);
+    Async<void> restart_on_own_timeline();
     // Restarts a standby if that gives it new copies of logical slots. See Postgres::copy_slots.
     Async<bool> restart_for_slots(Upstream source, std::vector<std::string> names, Duration timeout);
 

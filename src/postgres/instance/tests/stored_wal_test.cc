@@ -1,4 +1,6 @@
 // What is read from the WAL that a real PostgreSQL has written, before and after damage.
+#include <fstream>
+
 #include <gtest/gtest.h>
 
 #include "postgres/host/log_rotation.h"
@@ -248,6 +250,29 @@ TEST_F(MissedForkTest, IsPromotedDespiteAPendingSettingThatPreventsAStart) {
     receive_later_timeline();
     three_.instance().dynamic.parameters["shared_preload_libraries"] = "missing";
     three_.postgres().configure(three_.instance());
+    promote_from_own_timeline();
+}
+
+TEST_F(MissedForkTest, IsPromotedFromItsOwnTimelineAfterAQueryHasTimedOut) {
+    receive_later_timeline();
+    const std::vector<pid_t> processes = three_.server_processes();
+    for (const pid_t process : processes) ::kill(process, SIGSTOP);
+    const auto unanswered = three_.get<PostgresState>(
+        [&](Done<PostgresState> done) { three_.postgres().observe(after(100ms), std::move(done)); });
+    for (const pid_t process : processes) ::kill(process, SIGCONT);
+    ASSERT_FALSE(unanswered.value().in_recovery);
+    promote_from_own_timeline();
+}
+
+TEST_F(MissedForkTest, IsPromotedAfterAStartThatTakesLongerThanPgCtlTimeout) {
+    receive_later_timeline();
+    const std::filesystem::path postgres = find_binaries({}, std::nullopt).value().path("postgres");
+    const std::filesystem::path slow = root_.path() + "/slow-postgres";
+    std::ofstream(slow) << "#!/bin/sh\n[ $1 = -D ] && sleep 4\nexec " << postgres << " \"$@\"\n";
+    std::filesystem::permissions(slow, std::filesystem::perms{0755});
+    three_.config().postgres.bin_name["postgres"] = std::filesystem::relative(slow, postgres.parent_path());
+    three_.config().postgres.pg_ctl_timeout = 3s;
+    three_.postgres().reconfigure(three_.config());
     promote_from_own_timeline();
 }
 
