@@ -49,6 +49,7 @@ asio::awaitable<void> Process::let_go(Then done) {
 }
 
 Async<void> Process::arm(Instant deadline) {
+    ++deadline_changes_;
     const std::int64_t limit =
         deadline == Instant::max() ? guard::kNever : deadline.time_since_epoch().count();
     PGHERD_CO_CHECK(co_await guard_.confirmed(guard_.client().arm(limit, may_be_primary_)));
@@ -56,6 +57,7 @@ Async<void> Process::arm(Instant deadline) {
 }
 
 Async<void> Process::disarm() {
+    ++deadline_changes_;
     // A paused cluster may have a primary without a lease, which may also be restarted.
     const bool primary = !gone() && may_be_primary_;
     PGHERD_CO_CHECK(co_await guard_.confirmed(primary ? guard_.client().arm(guard::kNever, true)
@@ -64,7 +66,10 @@ Async<void> Process::disarm() {
 }
 
 Async<void> Process::arm_for_promotion() {
+    const std::uint64_t changes = deadline_changes_;
     PGHERD_CO_TRY(const guard::GuardStatus status, co_await guard_.confirmed(guard_.client().status()));
+    // The answer predates a renewal or a fence, which its deadline would undo.
+    if (changes != deadline_changes_) co_return co_await arm_for_promotion();
     if (status.phase != guard::PostmasterPhase::running)
         co_return fail(ErrorCode::conflict, "cannot promote: PostgreSQL is not running");
     if (status.deadline == guard::kDisarmed)

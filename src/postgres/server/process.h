@@ -88,6 +88,7 @@ class Process : Part<BaseLayer> {
 
     GuardLink guard_;
     OnExit on_exit_;
+    std::uint64_t deadline_changes_ = 0;  // calls of arm() and disarm()
     bool may_be_primary_ = false;
     bool told_to_end_ = false;
     bool stopping_ = false;

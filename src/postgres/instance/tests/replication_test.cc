@@ -482,6 +482,20 @@ TEST_F(ReplicationTest, RestartsInTheRoleThatSomebodyHasGivenItByHand) {
     EXPECT_EQ(one.sql("SELECT pg_is_in_recovery()"), "f");
 }
 
+// The fence is sent while the promotion is asking the guard for its deadline.
+TEST_F(ReplicationTest, DoesNotRestoreADeadlineThatAFenceHasRemoved) {
+    Member one(loop_, root_.path(), "one"), two(loop_, root_.path(), "two");
+    ASSERT_DONE(one.bootstrap());
+    ASSERT_DONE(two.clone(one.upstream()));
+    ASSERT_DONE(two.start_standby(one.upstream()));
+    ASSERT_DONE(two.arm());
+    EXPECT_FALSE(two.act([&](Done<void> done) {
+        two.postgres().promote({}, std::move(done));
+        two.postgres().arm(boottime_now(), [](Status) {});
+    }));
+    EXPECT_TRUE(two.observe().standby());
+}
+
 // A promotion that is under way takes its number when it ends, so what stands for the numbers before it
 // has to stay.
 TEST_F(ReplicationTest, DoesNotKnowTheOutcomeOfAPromotionThatFallsSilent) {
