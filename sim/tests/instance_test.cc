@@ -51,7 +51,7 @@ TEST(Instance, RepeatsAFenceWithoutLoggingOrObservingAgain) {
     instance.run(ha::Operation::promote, "test", [](Postgres&, Done<void>) {}, true, {});
     instance.fence("test");
     clock.run_for(std::chrono::seconds(1));
-    std::exchange(postgres.observed, {})(PostgresState{});
+    std::exchange(postgres.observed, {})(PostgresState{.postmaster = Postmaster::stopping});
     log.lines.clear();
 
     instance.fence("test");

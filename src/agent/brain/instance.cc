@@ -136,14 +136,11 @@ void Instance::run(ha::Operation operation, std::string_view rule, Start start, 
 }
 
 void Instance::fence(std::string_view rule) {
-    if (!std::exchange(fenced_, true)) {
-        log_.warning("fence", fmt::format("asking the guard to terminate PostgreSQL immediately ({})", rule));
-        return postgres_.arm(clock_.now(), scope_.bind([this](Status) { observe(); }));
-    }
-    // Killed processes stay for as long as their disk hangs. To ask again would not end them sooner.
-    if (state_.postmaster == Postmaster::stopping) return;
-    // A renewal may have set a new deadline. Observing again would cause another step, and so a busy loop.
-    postgres_.arm(clock_.now(), [](Status) {});
+    // It is repeated because a renewal may have set a new deadline. Observing again would cause another step,
+    // and so a busy loop.
+    if (std::exchange(fenced_, true)) return postgres_.arm(clock_.now(), [](Status) {});
+    log_.warning("fence", fmt::format("asking the guard to terminate PostgreSQL immediately ({})", rule));
+    postgres_.arm(clock_.now(), scope_.bind([this](Status) { observe(); }));
 }
 
 void Instance::set_sync_names(std::string names) {
