@@ -56,7 +56,7 @@ def test_two_resources_switch_over_fail_over_and_lose_a_site_for_good(kube, name
     wait_for("a write", lambda: query(lyon, "insert into t values (3) returning n"), hint=lyon.story)
     paris.patch(hibernated=False)
     wait_rows(paris, "1,2,3")
-    assert paris.resource()["status"]["site"]["primary"] == "lyon"
+    wait_for("lyon in the status of paris", lambda: paris.resource()["status"]["site"]["primary"] == "lyon", hint=paris.story)
 
     kube.kubectl("delete", "namespace", namespace, "--wait=false")
     lyon.ctl("site", "remove", "--force")
