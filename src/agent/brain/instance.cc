@@ -136,8 +136,8 @@ void Instance::run(ha::Operation operation, std::string_view rule, Start start, 
 }
 
 void Instance::fence(std::string_view rule) {
-    // It is repeated because a renewal may have set a new deadline. Observing again would cause another step,
-    // and so a busy loop.
+    // A repeated fence removes any deadline that a renewal has set since. It does not observe PostgreSQL,
+    // because each observation causes a step, and that step would fence again.
     if (std::exchange(fenced_, true)) return postgres_.arm(clock_.now(), [](Status) {});
     log_.warning("fence", fmt::format("asking the guard to terminate PostgreSQL immediately ({})", rule));
     postgres_.arm(clock_.now(), scope_.bind([this](Status) { observe(); }));

@@ -58,8 +58,8 @@ class Lease {
     void extend(Instant until);
     // The store answers again: for the guard, too, only the lease counts now.
     void retract();
-    // To be called after a fence, which removes the guard's deadline. If a renewal's deadline is still
-    // awaiting confirmation, it is sent again, so that the confirmation is true when it arrives.
+    // Call this after a fence. If the guard has not yet confirmed the latest renewal's deadline, this sends
+    // it again. Otherwise the agent would receive a confirmation of a deadline that the fence has removed.
     void repeat_pending_deadline();
     // How long the store took for each renewal.
     const Histogram& renewals() const { return renewals_; }

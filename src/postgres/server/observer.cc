@@ -244,7 +244,7 @@ asio::awaitable<void> Observer::find_awaited_limits(PostgresState& state) {
 
 void Observer::remember(const PostgresState& state, bool complete) {
     cache_.conclude(state, complete);
-    if (state.in_recovery) answer_ = state;
+    if (state.in_recovery.has_value()) answer_ = state;
 }
 
 void Observer::finish(PostgresState& state) {

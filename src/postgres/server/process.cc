@@ -68,7 +68,7 @@ Async<void> Process::disarm() {
 Async<void> Process::arm_for_promotion() {
     const std::uint64_t changes = deadline_changes_;
     PGHERD_CO_TRY(const guard::GuardStatus status, co_await guard_.confirmed(guard_.client().status()));
-    // The answer predates a renewal or a fence, which its deadline would undo.
+    // If a renewal or a fence was sent meanwhile, sending the reported deadline back would undo it.
     if (changes != deadline_changes_) co_return co_await arm_for_promotion();
     if (status.phase != guard::PostmasterPhase::running)
         co_return fail(ErrorCode::conflict, "cannot promote: PostgreSQL is not running");
