@@ -21,13 +21,15 @@ def settings(wal_gb: float) -> dict[str, str]:
             "max_wal_size": f"{max(4096, round(wal_gb * 2.3 * 1024))}MB"}
 
 
-def pgbench(cluster: Cluster, *words: str) -> list[str]:
-    target = "target_session_attrs=read-write connect_timeout=2 tcp_user_timeout=1000 keepalives_idle=1 keepalives_interval=1"
+def pgbench(cluster: Cluster, *words: str, timeouts: str = "") -> list[str]:
+    target = f"target_session_attrs=read-write {timeouts}"
     return list(cluster.client.command([os.path.join(paths.postgres_bin(), "pgbench"), *words, f"{cluster.dsn()} {target}"]))
 
 
 def fill(cluster: Cluster, scale: int) -> None:
-    subprocess.run(pgbench(cluster, "--initialize", "--quiet", f"--scale={scale}"), check=True, capture_output=True)
+    """It has no timeouts: tcp_user_timeout also ends a COPY whose server reads nothing for that long."""
+    done = subprocess.run(pgbench(cluster, "--initialize", "--quiet", f"--scale={scale}"), capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
 
 
 def wait_for_replay(leader: Member) -> None:
@@ -52,7 +54,8 @@ def clients(cluster: Cluster) -> Iterator[None]:
     """pgbench ends when it loses its server, so it is started again and again."""
     def run(ended: threading.Event) -> None:
         while not ended.is_set():
-            words = pgbench(cluster, "--no-vacuum", f"--client={CLIENTS}", f"--rate={TRANSACTIONS_A_SECOND}", "--time=86400")
+            words = pgbench(cluster, "--no-vacuum", f"--client={CLIENTS}", f"--rate={TRANSACTIONS_A_SECOND}", "--time=86400",
+                            timeouts="connect_timeout=2 tcp_user_timeout=1000 keepalives_idle=1 keepalives_interval=1")
             process = subprocess.Popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
             while process.poll() is None and not ended.wait(0.5):
                 pass
