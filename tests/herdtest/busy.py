@@ -27,7 +27,7 @@ def pgbench(cluster: Cluster, *words: str, timeouts: str = "") -> list[str]:
 
 
 def fill(cluster: Cluster, scale: int) -> None:
-    """It has no timeouts: tcp_user_timeout also ends a COPY whose server reads nothing for that long."""
+    """The connection has no timeouts, because tcp_user_timeout would end the COPY if a busy server stopped reading."""
     done = subprocess.run(pgbench(cluster, "--initialize", "--quiet", f"--scale={scale}"), capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
 
