@@ -61,6 +61,7 @@ Async<PostgresState> Monitor::poll(Instant deadline) {
         if (!answered && !state.in_recovery) state.logins = logins_after(answered.error());
         observer_.remember(state, answered && readable);
     }
+    if (state.running() && !state.in_recovery) state.settings_read = false;  // it has not answered
     act_on_state(state);
     observer_.finish(state);
     state.troubles = runtime_.troubles();

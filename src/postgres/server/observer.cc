@@ -147,7 +147,8 @@ Result<ServerFacts> Observer::read_answer(const std::string& text, PostgresState
         disregard_received_wal(state);
     note_own_wal(state);
     cache_.note_answer(text, facts, state);
-    state.settings_read = !facts.loaded || *facts.loaded >= process_.settings_changed();
+    loaded_ = facts.loaded;
+    state.settings_read = has_read_settings();
     standbys_ = facts.standbys;
     has_cleanup_command_ = facts.has_cleanup_command;
     return facts;

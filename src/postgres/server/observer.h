@@ -34,8 +34,9 @@ class Observer {
              const Settings& settings, const Configuration& configuration);
 
     Postmaster postmaster_state();
-    // Whether answer() is still valid, provided that the server is alive.
-    bool nothing_changed() { return cache_.still_valid(process_.pid(), answer_); }
+    // Whether answer() is still valid, provided that the server is alive. The cache cannot tell that a
+    // signal is waiting for the postmaster, which has not run yet.
+    bool nothing_changed() { return cache_.still_valid(process_.pid(), answer_) && has_read_settings(); }
 
     // The stages of an observation, in order. Each fills in its part of `state`.
 
@@ -84,6 +85,7 @@ class Observer {
     Status look_at_timelines(PostgresState& state) const;
     void tell_unreadable(PostgresState& state, const Error& why);
     void note_own_wal(PostgresState& state);
+    bool has_read_settings() const { return !loaded_ || *loaded_ >= process_.settings_changed(); }
 
     Log& log_;
     const Host& host_;
@@ -94,6 +96,7 @@ class Observer {
 
     AnswerCache cache_;
     PostgresState answer_;
+    std::optional<WallTime> loaded_;  // when the server last read its settings, as of the last answer
     std::vector<StandbySender> standbys_;
     bool has_cleanup_command_ = false;
     Phase phase_;                  // when postmaster.pid was last readable

@@ -1,4 +1,5 @@
 // What holds up a real server: its replay, its logins and its stop.
+#include <array>
 #include <filesystem>
 #include <thread>
 
@@ -247,6 +248,41 @@ TEST_F(HindranceTest, DiscardsAnAnswerThatArrivesAfterThePostmasterHasDied) {
     one.guard().kill(SIGCONT);
     ASSERT_DONE(state);
     EXPECT_FALSE(state->primary()) << "with " << state->replication.size() << " standbys";
+}
+
+TEST_F(HindranceTest, SettingsAreUnreadUntilThePostmasterHasHandledTheReload) {
+    Member one(loop_, root_.path(), "one");
+    ASSERT_DONE(one.bootstrap());
+    ASSERT_DONE(one.reload());  // checks pg_hba.conf, which needs a new session
+    ASSERT_TRUE(one.becomes([](const PostgresState& now) { return now.primary() && now.settings_read; }));
+
+    // No process of the server runs, as on a busy machine, so its repeated answer is cached.
+    const pid_t postmaster = one.postmaster();
+    const std::array idle{postmaster, one.processes("walwriter").at(0), one.processes("checkpointer").at(0)};
+    for (const pid_t process : idle) ::kill(process, SIGSTOP);
+    set(one, "wal_buffers", "6MB");
+    for (int round = 0; round < 3; ++round) one.observe();
+    EXPECT_TRUE(one.reload());
+    EXPECT_FALSE(one.observe().settings_read);
+
+    for (const pid_t process : idle) ::kill(process, SIGCONT);
+    ASSERT_TRUE(one.becomes([](const PostgresState& now) { return now.settings_read; }));
+    EXPECT_TRUE(one.observe().pending_restart.contains("wal_buffers"));
+}
+
+TEST_F(HindranceTest, AServerThatDoesNotAnswerHasNotConfirmedItsSettings) {
+    Member one(loop_, root_.path(), "one");
+    ASSERT_DONE(one.bootstrap());
+    ASSERT_TRUE(one.becomes([](const PostgresState& now) { return now.primary() && now.settings_read; }));
+
+    const auto sessions = one.processes("[local]");
+    for (const pid_t session : sessions) ::kill(session, SIGSTOP);
+    const auto state = one.get<PostgresState>(
+        [&](Done<PostgresState> done) { one.postgres().observe(boottime_now() + 200ms, std::move(done)); });
+    for (const pid_t session : sessions) ::kill(session, SIGCONT);
+    ASSERT_DONE(state);
+    ASSERT_FALSE(state->in_recovery.has_value());
+    EXPECT_FALSE(state->settings_read);
 }
 
 TEST_F(HindranceTest, StopsBesideSilentReceiversAndArchivesWhatRemains) {
