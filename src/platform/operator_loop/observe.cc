@@ -84,18 +84,6 @@ Async<std::optional<T>> fetch(World& world, std::string api_url, std::string rou
     co_return body ? std::optional(std::move(*body)) : std::nullopt;
 }
 
-Async<Answers> ask_member(World& world, std::string api_url, std::string name) {
-    PGHERD_CO_TRY(auto status,
-                  api::status_in(co_await world.ask(api_url, api::get("patroni", kAnswerLimit))));
-    if (status.agent.name != name) co_return fail("another server responds at its address");
-    PGHERD_CO_TRY(auto steward,
-                  api::steward_report_in(co_await world.ask(api_url, api::get("steward", kAnswerLimit))));
-    PGHERD_CO_TRY(auto config, co_await fetch<JsonObject>(world, api_url, "config"));
-    co_return Answers{.status = std::move(status),
-                      .steward = std::move(steward),
-                      .config = std::move(config).value_or(JsonObject())};
-}
-
 Contact contact_of(const Observed& observed) {
     Contact contact;
     for (const JsonObject* pod : observed.all(Kind::pod))
@@ -261,6 +249,18 @@ Async<JsonObject> read_object(World& world, Kind kind, std::string name_space, s
         co_await world.call({.method = "GET", .path = kubernetes::object_path(kind, name_space, name)});
     if (!object && object.error().code == ErrorCode::not_found) co_return JsonObject();
     co_return object;
+}
+
+Async<Answers> ask_member(World& world, std::string api_url, std::string name) {
+    PGHERD_CO_TRY(auto config, co_await fetch<JsonObject>(world, api_url, "config"));
+    PGHERD_CO_TRY(auto status,
+                  api::status_in(co_await world.ask(api_url, api::get("patroni", kAnswerLimit))));
+    if (status.agent.name != name) co_return fail("another server responds at its address");
+    PGHERD_CO_TRY(auto steward,
+                  api::steward_report_in(co_await world.ask(api_url, api::get("steward", kAnswerLimit))));
+    co_return Answers{.status = std::move(status),
+                      .steward = std::move(steward),
+                      .config = std::move(config).value_or(JsonObject())};
 }
 
 Async<void> observe_members(World& world, std::set<std::pair<Kind, std::string>> ids, Observed& observed) {

@@ -5,12 +5,16 @@
 #include <string>
 #include <utility>
 
+#include "platform/operator/observed.h"
 #include "platform/operator_loop/world.h"
 
 namespace pgherd::kube_operator {
 
 // An empty object if there is none.
 Async<JsonObject> read_object(World& world, Kind kind, std::string name_space, std::string name);
+
+// The status and the steward's report are at least as new as the configuration.
+Async<Answers> ask_member(World& world, std::string api_url, std::string name);
 
 // Adds these objects, the pods, the configuration and the members' answers to `observed`, which has its
 // names.
