@@ -2,7 +2,9 @@
 
 Its state folder, which also gives its namespaces and control groups their names, is called after the run's first file. So runs of
 different files do not meet, and a run removes what a killed one has left. $KUBE_STATE names another folder."""
+import contextlib
 import os
+import subprocess
 import sys
 
 import pytest
@@ -58,6 +60,17 @@ def healed(kube):
     for node in kube.nodes:
         if not node.is_on():
             node.start()
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item, call):
+    """Adds the cluster's events and logs to the report of a failed assertion. A timeout has them in its message."""
+    report = (yield).get_result()
+    if call.when == "call" and report.failed and call.excinfo and call.excinfo.errisinstance(AssertionError):
+        for name, fixture in item.funcargs.items():
+            if hasattr(fixture, "story"):
+                with contextlib.suppress(OSError, RuntimeError, subprocess.SubprocessError):
+                    report.sections.append((f"logs of {name}", fixture.story()))
 
 
 _table = []

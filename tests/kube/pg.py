@@ -144,7 +144,9 @@ class Pg:
         for words in (["get", "pods", "--output=wide", "--show-labels"], ["get", "events", "--sort-by=.lastTimestamp"]):
             parts.append(self.kubectl(*words, check=False))
         for name in sorted(self.addresses):
-            parts.append(f"--- {name}\n" + self.kubectl("logs", "--tail=25", name, check=False))
+            log = self.kubectl("logs", "--tail=2000", name, check=False).splitlines()
+            of_agent = [line for line in log[:-25] if f" [{name}] " in line]
+            parts += [f"--- {name}", *of_agent[-40:], *log[-25:]]
         return "\n".join(parts)
 
     # --- clients -----------------------------------------------------------------------------------------------------------
