@@ -64,9 +64,9 @@ def healed(kube):
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item, call):
-    """Adds the cluster's events and logs to the report of a failed assertion. A timeout has them in its message."""
+    """Adds the cluster's events and logs to the report of a failure. A timeout has them in its message."""
     report = (yield).get_result()
-    if call.when == "call" and report.failed and call.excinfo and call.excinfo.errisinstance(AssertionError):
+    if call.when == "call" and report.failed and call.excinfo and not call.excinfo.errisinstance(TimeoutError):
         for name, fixture in item.funcargs.items():
             if hasattr(fixture, "story"):
                 with contextlib.suppress(OSError, RuntimeError, subprocess.SubprocessError):
