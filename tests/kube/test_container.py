@@ -123,6 +123,13 @@ def test_the_password_counts_over_tcp_and_stays_out_of_sight(kubectl):
     assert "it's a secret" not in kubectl("logs", "single")
 
 
+def test_the_agent_gets_the_cpu_before_postgresql(kubectl):
+    stats = [line.split() for line in kubectl("exec", "single", "--", "sh", "-c", "cat /proc/[0-9]*/stat; true").splitlines()]
+    [guard], [brain], [postgres] = ({int(stat[18]) for stat in stats if stat[1] == f"({name})"}
+                                    for name in ("pgherd-guard", "pgherd-brain", "postgres"))
+    assert guard == brain == postgres - 10
+
+
 def test_pebbles_and_patronis_commands_work_in_it(kubectl):
     assert "postgresql" in kubectl("exec", "single", "--", "pebble", "services")
     rows = json.loads(kubectl("exec", "single", "--", "patronictl", "list", "-f", "json"))

@@ -105,6 +105,7 @@ def test_init_adopts_the_database_that_is_there_and_uses_an_external_etcd():
 
         assert cluster.site.psql(f"host={db1.address} port=7432 user=shop password=kept", "table orders") == "42"
         assert cluster.check()[0] == "OK"
+        assert [set(db2.run(f"ps -o nice= -C {name}").stdout.split()) for name in ("pgherd-brain", "postgres")] == [{"-10"}, {"0"}]
         stored = db1.run("etcdctl --endpoints 10.0.0.1:2379 get --prefix /").stdout
         assert "/pgherd-machines/shop/roster" in stored
         assert "PRIVATE KEY" not in stored

@@ -1,4 +1,4 @@
-"""A member under its unit: taken ports, the status line, the OOM score, and the leader's shutdown."""
+"""A member under its unit: taken ports, the status line, the OOM score, priorities, and the leader's shutdown."""
 import contextlib
 import json
 import os
@@ -86,6 +86,18 @@ def test_backends_and_the_steward_do_not_keep_the_oom_score_of_the_unit(machines
         return {word for word in ("bin/postgres ", "pgherd agent", "pgherd gateway", "checkpointer", "pgherd steward", "pgherd exporter")
                 for command, score in found.items() if word in command and score == "997\n"}
     wait_for("the scores", lambda: scores() == {"checkpointer", "pgherd steward", "pgherd exporter"})
+
+
+def test_postgresql_and_the_backup_server_yield_the_cpu_to_the_agent(machines):
+    leader = settled_leader(machines)
+    unit = next(each for each in machines if each is not leader).process.pid
+
+    def increments():
+        found = {" ".join(processes.command_line(pid)): os.getpriority(os.PRIO_PROCESS, pid) - os.getpriority(os.PRIO_PROCESS, unit)
+                 for pid in processes.descendants(unit)}
+        return {(word, increment) for word in ("pgherd agent", "checkpointer", "pgbackrest.conf server")
+                for command, increment in found.items() if word in command}
+    wait_for("the priorities", lambda: increments() == {("pgherd agent", 0), ("checkpointer", 10), ("pgbackrest.conf server", 10)})
 
 
 def test_a_leader_that_shuts_down_does_not_wait_for_its_own_pooler(machines):

@@ -16,6 +16,7 @@
 #include "lib/base/command_words.h"
 #include "lib/base/files.h"
 #include "lib/base/kept_password.h"
+#include "lib/base/priority.h"
 #include "lib/base/result.h"
 #include "lib/command_line/argument_parser.h"
 #include "lib/process/users.h"
@@ -58,6 +59,7 @@ constexpr const char* kFooter =
     "certificate\n"
     "  PGHERD_CONFIG                               directory of *.yml in patroni.yml's format "
     "(/etc/pgherd/conf.d)\n"
+    "  PGHERD_NICE_INCREMENT                       how far PostgreSQL's priority is below the agent's (10)\n"
     "\n"
     "Scripts in /docker-entrypoint-initdb.d are run once, by the first member of a new cluster.\n"
     "\n"
@@ -210,6 +212,7 @@ int run(std::string_view version) {
     if (!config) return failed(config.error());
     if (auto chosen = choose_postgres(*config); !chosen) return failed(chosen.error());
     ::setenv("PEBBLE", settings->run_dir.c_str(), 1);
+    ::setenv(kNiceVariable, "10", 0);  // a nice value counts only within the container's cgroup
     return supervisor::supervisor_main({"run", "--create-dirs", "--verbose"}, version);
 }
 

@@ -42,6 +42,9 @@ Environment=PGHERD_REQUIRE_SERVICE=1
 OOMPolicy=continue
 OOMScoreAdjust=-900
 Environment=PG_OOM_ADJUST_FILE=/proc/self/oom_score_adj
+# The agent and etcd get the CPU before busy backends. PostgreSQL and its tools run at the normal priority.
+Nice=-10
+Environment=PGHERD_NICE_INCREMENT=10
 # Each connection is a process.
 TasksMax=infinity
 

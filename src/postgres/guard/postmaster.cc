@@ -10,6 +10,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "lib/base/priority.h"
 #include "lib/base/process_info.h"
 
 namespace pgherd::guard {
@@ -41,6 +42,7 @@ Status Postmaster::start(ProcessSpec spec) {
     take_error();
     PGHERD_TRY(DeadMansSwitch fresh, DeadMansSwitch::make(kOnGuardsDeath));
     spec.dead_mans_switch = &fresh;
+    spec.nice_increment = nice_increment();
     PGHERD_TRY(const StartedProcess child, start_process(spec));
     const auto info = process_info(child.pid);
     pid_ = child.pid;

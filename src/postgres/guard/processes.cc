@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 #include <grp.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -60,6 +61,7 @@ void redirect_output(const ProcessSpec& spec, int errors) {
         ::setsid();
     else
         ::setpgid(0, 0);
+    ::setpriority(PRIO_PROCESS, 0, ::getpriority(PRIO_PROCESS, 0) + spec.nice_increment);
     if (spec.change_user) {
         if (::setgroups(spec.groups.size(), spec.groups.data()) != 0) give_up(errors, "cannot set groups");
         if (::setresgid(spec.gid, spec.gid, spec.gid) != 0) give_up(errors, "cannot change the group");

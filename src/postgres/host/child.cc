@@ -15,6 +15,7 @@
 #include "lib/base/command_words.h"
 #include "lib/base/files.h"
 #include "lib/base/oom_score.h"
+#include "lib/base/priority.h"
 #include "lib/base/process_info.h"
 #include "lib/base/text.h"
 #include "postgres/guard/processes.h"
@@ -141,6 +142,7 @@ Async<ChildResult> run_child(const Identity& identity, ChildSpec spec, Instant d
                                        .gid = identity.gid,
                                        .groups = identity.groups,
                                        .death_signal = spec.end_signal,
+                                       .nice_increment = nice_increment(),
                                        .inherited_fd = spec.inherited_fd});
     ::close(ends[1]);
     if (!child)

@@ -10,6 +10,7 @@
 #include "lib/base/command_words.h"
 #include "lib/base/files.h"
 #include "lib/base/port_use.h"
+#include "lib/base/priority.h"
 #include "postgres/config/rendering.h"
 #include "steward/backup/pgbackrest.h"
 
@@ -39,6 +40,8 @@ supervise::Service service(const Settings& settings, const std::string& primary)
     service.override = "replace";
     service.command = join_command(
         {PgBackRest::program(), "--config=" + PgBackRest::configuration_file(settings), "server"});
+    if (const int increment = nice_increment(); increment > 0)
+        service.command = fmt::format("nice -n {} {}", increment, service.command);
     service.environment["PGPASSFILE"] = postgres::password_file_path(settings.agent);
     service.environment["PGOPTIONS"] = PgBackRest::session_settings(settings.agent);
     service.environment["CERTIFICATE_WRITTEN"] = file_stamp(certificates_of(settings));

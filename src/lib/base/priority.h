@@ -1,0 +1,15 @@
+// Who gets the CPU when it is exhausted.
+//
+// The agent must send heartbeats and renew its lease however many backends are busy. It has no privilege to
+// raise its own priority, so it lowers that of PostgreSQL and its tools. That is done only where this
+// variable is set, because elsewhere they would also yield to every other program on the machine.
+#pragma once
+
+namespace pgherd {
+
+inline constexpr const char* kNiceVariable = "PGHERD_NICE_INCREMENT";
+
+// What to add to the nice value of PostgreSQL and its tools: 0 to 19.
+int nice_increment();
+
+}  // namespace pgherd
