@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 
@@ -98,6 +99,26 @@ def test_postgresql_and_the_backup_server_yield_the_cpu_to_the_agent(machines):
         return {(word, increment) for word in ("pgherd agent", "checkpointer", "pgbackrest.conf server")
                 for command, increment in found.items() if word in command}
     wait_for("the priorities", lambda: increments() == {("pgherd agent", 0), ("checkpointer", 10), ("pgbackrest.conf server", 10)})
+
+
+def test_a_replaced_backup_server_is_restarted_although_it_runs_through_nice(machines):
+    leader = settled_leader(machines)
+    machine = next(each for each in machines if each is not leader)
+    programs = pathlib.Path(machine.state, "programs")
+    programs.mkdir()
+
+    def install():
+        pathlib.Path(shutil.copy(shutil.which("pgbackrest"), programs / "new")).rename(programs / "pgbackrest")
+
+    def servers():
+        return {pid for pid in processes.descendants(machine.process.pid) if processes.command_line(pid)[-1:] == ["server"]}
+
+    processes.end(machine.process, 60)
+    install()
+    machine.start(PATH=f"{programs}:{os.environ['PATH']}")
+    before = wait_for("the backup server", servers)
+    install()
+    wait_for("a new backup server", lambda: (now := servers()) and now.isdisjoint(before), every=1)
 
 
 def test_a_leader_that_shuts_down_does_not_wait_for_its_own_pooler(machines):

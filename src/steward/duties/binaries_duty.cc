@@ -17,8 +17,9 @@ namespace {
 constexpr Duration kLookAtBinaries = std::chrono::seconds(30);
 constexpr Duration kLookForRestart = std::chrono::seconds(10);
 
-// A wrapper script passes on the arguments, but executes another program.
+// A wrapper script passes on the arguments, but executes another program. `nice -n N` executes the rest.
 bool is_started_by(std::span<const std::string> running, std::span<const std::string> command) {
+    if (command.size() > 3 && command[0] == "nice" && command[1] == "-n") command = command.subspan(3);
     if (running.empty() || command.empty()) return false;
     const std::size_t first = command.size() > 1 ? 1 : 0;
     return std::ranges::equal(running.subspan(first), command.subspan(first));
