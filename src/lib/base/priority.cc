@@ -10,7 +10,7 @@ namespace pgherd {
 
 int nice_increment() {
     const std::int64_t increment = parse_int(current_environment()[kNiceVariable]).value_or(0);
-    return static_cast<int>(std::clamp<std::int64_t>(increment, 0, 19));
+    return static_cast<int>(std::clamp<std::int64_t>(increment, 0, kLargestNice));
 }
 
 }  // namespace pgherd

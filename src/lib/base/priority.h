@@ -8,8 +8,9 @@
 namespace pgherd {
 
 inline constexpr const char* kNiceVariable = "PGHERD_NICE_INCREMENT";
+inline constexpr int kLargestNice = 19;
 
-// What to add to the nice value of PostgreSQL and its tools: 0 to 19.
+// What to add to the nice value of PostgreSQL and its tools. 0 if the variable is unset or invalid.
 int nice_increment();
 
 }  // namespace pgherd

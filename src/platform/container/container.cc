@@ -212,7 +212,7 @@ int run(std::string_view version) {
     if (!config) return failed(config.error());
     if (auto chosen = choose_postgres(*config); !chosen) return failed(chosen.error());
     ::setenv("PEBBLE", settings->run_dir.c_str(), 1);
-    ::setenv(kNiceVariable, "10", 0);  // a nice value counts only within the container's cgroup
+    ::setenv(kNiceVariable, std::to_string(settings->nice_increment).c_str(), 1);
     return supervisor::supervisor_main({"run", "--create-dirs", "--verbose"}, version);
 }
 
