@@ -45,6 +45,8 @@ Environment=PG_OOM_ADJUST_FILE=/proc/self/oom_score_adj
 # The agent and etcd get the CPU before busy backends. PostgreSQL and its tools run at the normal priority.
 Nice=-10
 Environment=PGHERD_NICE_INCREMENT=10
+# Without a CPU cgroup of the unit's own, the kernel's autogroups would override these nice values.
+CPUWeight=1000
 # Each connection is a process.
 TasksMax=infinity
 
