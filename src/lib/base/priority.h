@@ -1,4 +1,4 @@
-// Who gets the CPU when it is exhausted.
+// The CPU priority of PostgreSQL relative to the agent.
 //
 // The agent must send heartbeats and renew its lease however many backends are busy. It has no privilege to
 // raise its own priority, so it lowers that of PostgreSQL and its tools. That is done only where this
@@ -10,7 +10,7 @@ namespace pgherd {
 inline constexpr const char* kNiceVariable = "PGHERD_NICE_INCREMENT";
 inline constexpr int kLargestNice = 19;
 
-// What to add to the nice value of PostgreSQL and its tools. 0 if the variable is unset or invalid.
+// Returns the amount to add to the nice value of PostgreSQL and its tools, or 0 if the variable has none.
 int nice_increment();
 
 }  // namespace pgherd

@@ -13,7 +13,7 @@ namespace pgherd::kube_operator {
 // An empty object if there is none.
 Async<JsonObject> read_object(World& world, Kind kind, std::string name_space, std::string name);
 
-// The status and the steward's report are at least as new as the configuration.
+// Reads the member's configuration first, so that its status and its steward's report are at least as new.
 Async<Answers> ask_member(World& world, std::string api_url, std::string name);
 
 // Adds these objects, the pods, the configuration and the members' answers to `observed`, which has its

@@ -26,7 +26,7 @@ struct ProcessSpec {
     std::vector<gid_t> groups;
     int death_signal = 0;                              // sent to it when this process dies
     bool new_session = false;                          // otherwise only a process group of its own
-    int nice_increment = 0;                            // added to this process's nice value
+    int nice_increment = 0;                            // added to the nice value that it inherits
     int inherited_fd = -1;                             // kept open
     const DeadMansSwitch* dead_mans_switch = nullptr;  // is aimed at it before it executes the program
 };

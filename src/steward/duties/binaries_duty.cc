@@ -17,7 +17,8 @@ namespace {
 constexpr Duration kLookAtBinaries = std::chrono::seconds(30);
 constexpr Duration kLookForRestart = std::chrono::seconds(10);
 
-// A wrapper script passes on the arguments, but executes another program. `nice -n N` executes the rest.
+// A wrapper script passes on the arguments, but executes another program. A leading `nice -n N` is skipped,
+// because it does not appear in the arguments of the running process.
 bool is_started_by(std::span<const std::string> running, std::span<const std::string> command) {
     if (command.size() > 3 && command[0] == "nice" && command[1] == "-n") command = command.subspan(3);
     if (running.empty() || command.empty()) return false;
