@@ -109,6 +109,11 @@ def command_line(pid):
         return []
 
 
+def backup_server(supervisor):
+    """The pid of pgBackRest's server below this process, or None."""
+    return min((pid for pid in descendants(supervisor) if command_line(pid)[-1:] == ["server"]), default=None)
+
+
 def send(pid, number):
     try:
         if isinstance(pid, Pid):

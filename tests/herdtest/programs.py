@@ -16,6 +16,7 @@ import functools
 import glob
 import os
 import re
+import shutil
 import typing
 
 from . import cache, conda, debian, privileges
@@ -72,6 +73,12 @@ def installed(name):
 
 def in_use(name):
     return _mounted.get(name, installed(name))
+
+
+def install(source, target):
+    """Replaces the file as dpkg does, so that a running program keeps the old one."""
+    shutil.copy(source, f"{target}.new")
+    os.rename(f"{target}.new", target)
 
 
 def parse(text):

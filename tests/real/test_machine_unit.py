@@ -13,6 +13,7 @@ import pytest
 from herdtest import processes
 from herdtest.machines import rendered_machines, settled_leader
 from herdtest.manager import Manager
+from herdtest.programs import install
 from herdtest.waiting import wait_for
 
 CTL = "pgherd ctl -c /etc/pgherd/agent.yml"
@@ -106,19 +107,12 @@ def test_a_replaced_backup_server_is_restarted_although_it_runs_through_nice(mac
     machine = next(each for each in machines if each is not leader)
     programs = pathlib.Path(machine.state, "programs")
     programs.mkdir()
-
-    def install():
-        pathlib.Path(shutil.copy(shutil.which("pgbackrest"), programs / "new")).rename(programs / "pgbackrest")
-
-    def servers():
-        return {pid for pid in processes.descendants(machine.process.pid) if processes.command_line(pid)[-1:] == ["server"]}
-
     processes.end(machine.process, 60)
-    install()
+    install(shutil.which("pgbackrest"), programs / "pgbackrest")
     machine.start(PATH=f"{programs}:{os.environ['PATH']}")
-    before = wait_for("the backup server", servers)
-    install()
-    wait_for("a new backup server", lambda: (now := servers()) and now.isdisjoint(before), every=1)
+    before = wait_for("the backup server", lambda: processes.backup_server(machine.process.pid))
+    install(shutil.which("pgbackrest"), programs / "pgbackrest")
+    wait_for("a new backup server", lambda: processes.backup_server(machine.process.pid) not in (before, None), every=1)
 
 
 def test_a_leader_that_shuts_down_does_not_wait_for_its_own_pooler(machines):

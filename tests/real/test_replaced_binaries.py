@@ -1,6 +1,5 @@
 """A security update replaces binaries and keeps their version numbers. The status names a command, and that command applies it."""
 import contextlib
-import os
 import pathlib
 import re
 import shutil
@@ -9,12 +8,8 @@ import subprocess
 from herdtest import paths, processes
 from herdtest.backed_up import folder, into
 from herdtest.local import LocalHerd
+from herdtest.programs import install
 from herdtest.waiting import wait_for
-
-
-def install(source, target):
-    shutil.copy(source, f"{target}.new")
-    os.rename(f"{target}.new", target)
 
 
 def private_postgres(root):
@@ -28,8 +23,7 @@ def private_postgres(root):
 
 
 def backup_server(herd):
-    services = processes.descendants(processes.parent(herd.stewards()[0]))
-    return min((pid for pid in services if processes.command_line(pid)[-1:] == ["server"]), default=None)
+    return processes.backup_server(processes.parent(herd.stewards()[0]))
 
 
 def test_replaced_binaries_are_reported_until_the_named_command_has_run(monkeypatch):

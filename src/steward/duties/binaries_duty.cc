@@ -17,13 +17,11 @@ namespace {
 constexpr Duration kLookAtBinaries = std::chrono::seconds(30);
 constexpr Duration kLookForRestart = std::chrono::seconds(10);
 
-// A wrapper script passes on the arguments, but executes another program. A leading `nice -n N` is skipped,
-// because it does not appear in the arguments of the running process.
+// A wrapper, such as a script or `nice`, executes another program with the last of its own arguments.
 bool is_started_by(std::span<const std::string> running, std::span<const std::string> command) {
-    if (command.size() > 3 && command[0] == "nice" && command[1] == "-n") command = command.subspan(3);
-    if (running.empty() || command.empty()) return false;
-    const std::size_t first = command.size() > 1 ? 1 : 0;
-    return std::ranges::equal(running.subspan(first), command.subspan(first));
+    if (running.empty() || running.size() > command.size()) return false;
+    if (running.size() == 1) return std::ranges::equal(running, command);
+    return std::ranges::ends_with(command, running.subspan(1));
 }
 
 }  // namespace
