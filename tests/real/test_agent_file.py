@@ -96,6 +96,13 @@ def test_a_misspelt_key_fails_the_check_but_does_not_stop_an_agent(single):
     single.wait_leader()
 
 
+def test_an_invalid_nice_increment_is_refused(single, monkeypatch):
+    for value in "-1", "20", "low":
+        monkeypatch.setenv("PGHERD_NICE_INCREMENT", value)
+        for done in agent(single["a"], "--validate-config"), agent(single["a"]):
+            assert (done.returncode, done.stderr) == (1, f'pgherd agent: PGHERD_NICE_INCREMENT: expected 0 to 19, got "{value}"\n')
+
+
 def test_patronis_own_ctl_gets_the_password_as_the_guide_says():
     guide = pathlib.Path(paths.ROOT, "docs/install/from-patroni.md").read_text()
     command = re.search(r"^PATRONI_RESTAPI_PASSWORD=.* list$", guide, re.M)[0]

@@ -14,6 +14,7 @@
 #include "cluster/patroni/dynamic_config.h"
 #include "cluster/spec/cluster_document.h"
 #include "lib/base/files.h"
+#include "lib/base/priority.h"
 #include "lib/base/process_info.h"
 #include "lib/base/text.h"
 #include "lib/command_line/argument_parser.h"
@@ -136,6 +137,10 @@ int agent_main(const std::vector<std::string>& args) {
         const bool named = !path.empty() || std::getenv("PATRONI_CONFIGURATION") != nullptr;
         fmt::print(stderr, "pgherd agent: {}{}\n", config.error().message,
                    named ? "" : "; no configuration file specified, see `pgherd agent --help`");
+        return 1;
+    }
+    if (const auto increment = nice_increment(); !increment) {
+        fmt::print(stderr, "pgherd agent: {}\n", increment.error().message);
         return 1;
     }
     const std::vector<std::string> flaws = agent_config_flaws(path, current_environment());

@@ -1,16 +1,21 @@
 #include "lib/base/priority.h"
 
-#include <algorithm>
-#include <cstdint>
+#include <fmt/format.h>
 
 #include "lib/base/environment.h"
 #include "lib/base/text.h"
 
 namespace pgherd {
 
-int nice_increment() {
-    const std::int64_t increment = parse_int(current_environment()[kNiceVariable]).value_or(0);
-    return static_cast<int>(std::clamp<std::int64_t>(increment, 0, kLargestNice));
+Result<int> nice_increment() {
+    constexpr int kLargest = 19;
+    const std::string text = current_environment()[kNiceVariable];
+    if (text.empty()) return 0;
+    const auto increment = parse_int(text);
+    if (!increment || *increment < 0 || *increment > kLargest)
+        return fail(ErrorCode::invalid,
+                    fmt::format("{}: expected 0 to {}, got \"{}\"", kNiceVariable, kLargest, text));
+    return static_cast<int>(*increment);
 }
 
 }  // namespace pgherd

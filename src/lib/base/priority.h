@@ -5,12 +5,14 @@
 // variable is set, because elsewhere they would also yield to every other program on the machine.
 #pragma once
 
+#include "lib/base/result.h"
+
 namespace pgherd {
 
 inline constexpr const char* kNiceVariable = "PGHERD_NICE_INCREMENT";
-inline constexpr int kLargestNice = 19;
 
-// Returns the amount to add to the nice value of PostgreSQL and its tools, or 0 if the variable has none.
-int nice_increment();
+// Returns the amount to add to the nice value of PostgreSQL and its tools, or 0 if the variable is empty. The
+// agent does not start with an invalid value.
+Result<int> nice_increment();
 
 }  // namespace pgherd

@@ -14,6 +14,7 @@
 
 #include "cluster/patroni/agent_config.h"
 #include "lib/base/command_words.h"
+#include "lib/base/environment.h"
 #include "lib/base/files.h"
 #include "lib/base/kept_password.h"
 #include "lib/base/priority.h"
@@ -208,11 +209,12 @@ int run(std::string_view version) {
     // and again.
     const std::string agent = settings->run_dir + "/agent.d";
     for (const std::string& name : kUsedUp) ::unsetenv(name.c_str());
+    if (current_environment()[kNiceVariable].empty()) ::setenv(kNiceVariable, "10", 1);
+    if (const auto increment = nice_increment(); !increment) return failed(increment.error());
     const auto config = load_agent_config(agent, current_environment());
     if (!config) return failed(config.error());
     if (auto chosen = choose_postgres(*config); !chosen) return failed(chosen.error());
     ::setenv("PEBBLE", settings->run_dir.c_str(), 1);
-    ::setenv(kNiceVariable, std::to_string(settings->nice_increment).c_str(), 1);
     return supervisor::supervisor_main({"run", "--create-dirs", "--verbose"}, version);
 }
 

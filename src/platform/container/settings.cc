@@ -7,7 +7,6 @@
 
 #include "cluster/model/wal_dir.h"
 #include "cluster/spec/cluster_document.h"
-#include "lib/base/priority.h"
 #include "lib/base/text.h"
 #include "platform/container/initdb_arguments.h"
 
@@ -122,16 +121,6 @@ Status read_client_authentication(const Reader& variables, ClusterSpec& cluster)
                     cluster.client_authentication, kConfig));
 }
 
-Status read_nice_increment(const Reader& variables, Settings& settings) {
-    const std::string text = variables.get(kNiceVariable, std::to_string(settings.nice_increment));
-    const auto increment = parse_int(text);
-    if (!increment || *increment < 0 || *increment > kLargestNice)
-        return fail(ErrorCode::invalid,
-                    fmt::format("{}: expected 0 to {}, got \"{}\"", kNiceVariable, kLargestNice, text));
-    settings.nice_increment = static_cast<int>(*increment);
-    return {};
-}
-
 }  // namespace
 
 const std::vector<std::string> kUsedUp{"POSTGRES_PASSWORD", "POSTGRES_PASSWORD_FILE"};
@@ -180,7 +169,6 @@ Result<Settings> read_settings(const Environment& environment, const std::string
     PGHERD_CHECK(read_wal_directory(variables, member));
     PGHERD_CHECK(read_first_start(variables, settings));
     PGHERD_CHECK(read_client_authentication(variables, cluster));
-    PGHERD_CHECK(read_nice_increment(variables, settings));
     cluster.rest_username = "pgherd";
     return settings;
 }

@@ -24,7 +24,6 @@ struct Settings {
     std::string password;                 // of the superuser, when a variable holds it
     std::string database;                 // a new cluster's first one
     bool shared = false;                  // there may be other members
-    int nice_increment = 10;              // see lib/base/priority.h
     // Passwords not filled in.
     ClusterSpec cluster;
     MemberSpec member;

@@ -42,7 +42,7 @@ Status Postmaster::start(ProcessSpec spec) {
     take_error();
     PGHERD_TRY(DeadMansSwitch fresh, DeadMansSwitch::make(kOnGuardsDeath));
     spec.dead_mans_switch = &fresh;
-    spec.nice_increment = nice_increment();
+    spec.nice_increment = nice_increment().value_or(0);
     PGHERD_TRY(const StartedProcess child, start_process(spec));
     const auto info = process_info(child.pid);
     pid_ = child.pid;

@@ -142,7 +142,7 @@ Async<ChildResult> run_child(const Identity& identity, ChildSpec spec, Instant d
                                        .gid = identity.gid,
                                        .groups = identity.groups,
                                        .death_signal = spec.end_signal,
-                                       .nice_increment = nice_increment(),
+                                       .nice_increment = nice_increment().value_or(0),
                                        .inherited_fd = spec.inherited_fd});
     ::close(ends[1]);
     if (!child)

@@ -40,7 +40,8 @@ supervise::Service service(const Settings& settings, const std::string& primary)
     service.override = "replace";
     service.command = join_command(
         {PgBackRest::program(), "--config=" + PgBackRest::configuration_file(settings), "server"});
-    if (const int increment = nice_increment(); increment > 0)
+    // Pebble, which runs this service in the charm, has no setting for the priority.
+    if (const int increment = nice_increment().value_or(0); increment > 0)
         service.command = fmt::format("nice -n {} {}", increment, service.command);
     service.environment["PGPASSFILE"] = postgres::password_file_path(settings.agent);
     service.environment["PGOPTIONS"] = PgBackRest::session_settings(settings.agent);

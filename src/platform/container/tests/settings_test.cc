@@ -118,19 +118,6 @@ TEST(ContainerSettings, KeepFilesBesideTheDataDirectoryAndNotInIt) {
     EXPECT_EQ(std::get<SqliteStore>(settings->cluster.store).path, "/data/store.db");
 }
 
-TEST(ContainerSettings, LowerThePriorityOfPostgresUnlessToldOtherwise) {
-    const auto read = [](const char* value) {
-        return read_settings({{"PGHERD_NICE_INCREMENT", value}}, "db1");
-    };
-    EXPECT_EQ(read("").value().nice_increment, 10);
-    EXPECT_EQ(read("0").value().nice_increment, 0);
-    for (const char* wrong : {"-1", "20", "low"}) {
-        const auto settings = read(wrong);
-        ASSERT_FALSE(settings) << wrong;
-        EXPECT_TRUE(settings.error().message.starts_with("PGHERD_NICE_INCREMENT: expected 0 to 19"));
-    }
-}
-
 TEST(ContainerSettings, MistakesNameTheVariable) {
     auto message = [](const Environment& environment) {
         auto settings = read_settings(environment, "db1");
