@@ -109,9 +109,9 @@ def command_line(pid):
         return []
 
 
-def backup_server(supervisor):
-    """The pid of pgBackRest's server below this process, or None."""
-    return min((pid for pid in descendants(supervisor) if command_line(pid)[-1:] == ["server"]), default=None)
+def backup_servers(supervisor):
+    """Returns the pids of pgBackRest's server processes below this process."""
+    return {pid for pid in descendants(supervisor) if command_line(pid)[-1:] == ["server"]}
 
 
 def send(pid, number):

@@ -110,9 +110,9 @@ def test_a_replaced_backup_server_is_restarted_although_it_runs_through_nice(mac
     processes.end(machine.process, 60)
     install(shutil.which("pgbackrest"), programs / "pgbackrest")
     machine.start(PATH=f"{programs}:{os.environ['PATH']}")
-    before = wait_for("the backup server", lambda: processes.backup_server(machine.process.pid))
+    before = wait_for("the backup server", lambda: processes.backup_servers(machine.process.pid))
     install(shutil.which("pgbackrest"), programs / "pgbackrest")
-    wait_for("a new backup server", lambda: processes.backup_server(machine.process.pid) not in (before, None), every=1)
+    wait_for("a new backup server", lambda: (now := processes.backup_servers(machine.process.pid)) and now.isdisjoint(before), every=1)
 
 
 def test_a_leader_that_shuts_down_does_not_wait_for_its_own_pooler(machines):

@@ -23,7 +23,7 @@ def private_postgres(root):
 
 
 def backup_server(herd):
-    return processes.backup_server(processes.parent(herd.stewards()[0]))
+    return min(processes.backup_servers(processes.parent(herd.stewards()[0])), default=None)
 
 
 def test_replaced_binaries_are_reported_until_the_named_command_has_run(monkeypatch):

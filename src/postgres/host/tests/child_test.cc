@@ -25,7 +25,7 @@ int nice_value_of_a_tool(const char* increment) {
 TEST(Child, RunsAtALowerPriorityOnlyIfAsked) {
     const int own = ::getpriority(PRIO_PROCESS, 0);
     EXPECT_EQ(nice_value_of_a_tool("3"), std::min(own + 3, 19));
-    for (const char* other : {"", "0"}) EXPECT_EQ(nice_value_of_a_tool(other), own) << other;
+    for (const char* other : {"", "0", "-5", "low"}) EXPECT_EQ(nice_value_of_a_tool(other), own) << other;
 }
 
 }  // namespace
